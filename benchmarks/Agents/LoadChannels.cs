@@ -15,34 +15,42 @@ internal static class LoadChannels
     /// <summary>Gets the bytes that this process has sent and received, with TLS and without TCP headers.</summary>
     public static long Bytes => Volatile.Read(ref _bytes);
 
-    public static GrpcChannel Open(EndPoint manager, IPAddress? source = null, SslStreamCertificateContext? certificate = null, Action? onConnected = null) =>
-        GrpcChannel.ForAddress("https://swarm-manager", new GrpcChannelOptions
-        {
-            DisposeHttpClient = true,
-            MaxReceiveMessageSize = null,
-            HttpHandler = new SocketsHttpHandler
+    public static GrpcChannel Open(
+        EndPoint manager,
+        IPAddress? source = null,
+        SslStreamCertificateContext? certificate = null,
+        Action? onConnected = null
+    ) =>
+        GrpcChannel.ForAddress(
+            "https://swarm-manager",
+            new GrpcChannelOptions
             {
-                UseProxy = false,
-                UseCookies = false,
-                AllowAutoRedirect = false,
-                ActivityHeadersPropagator = null,
-                PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-                ConnectCallback = (_, cancel) => ConnectAsync(manager, source, cancel),
-                PlaintextStreamFilter = (context, _) =>
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = null,
+                HttpHandler = new SocketsHttpHandler
                 {
-                    onConnected?.Invoke();
-                    return ValueTask.FromResult(context.PlaintextStream);
+                    UseProxy = false,
+                    UseCookies = false,
+                    AllowAutoRedirect = false,
+                    ActivityHeadersPropagator = null,
+                    PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+                    ConnectCallback = (_, cancel) => ConnectAsync(manager, source, cancel),
+                    PlaintextStreamFilter = (context, _) =>
+                    {
+                        onConnected?.Invoke();
+                        return ValueTask.FromResult(context.PlaintextStream);
+                    },
+                    SslOptions = new SslClientAuthenticationOptions
+                    {
+                        // All nodes of a process would share their TLS sessions.
+                        AllowTlsResume = false,
+                        ClientCertificateContext = certificate,
+                        CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
+                        RemoteCertificateValidationCallback = static (_, _, _, _) => true,
+                    },
                 },
-                SslOptions = new SslClientAuthenticationOptions
-                {
-                    // All nodes of a process would share their TLS sessions.
-                    AllowTlsResume = false,
-                    ClientCertificateContext = certificate,
-                    CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
-                    RemoteCertificateValidationCallback = static (_, _, _, _) => true,
-                },
-            },
-        });
+            }
+        );
 
     private static async ValueTask<Stream> ConnectAsync(EndPoint manager, IPAddress? source, CancellationToken cancel)
     {

@@ -42,9 +42,22 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             var start = new ProcessStartInfo(Path.Combine(AppContext.BaseDirectory, "Agents"), [NodeGroup.Command]);
             start.RedirectStandardInput = start.RedirectStandardOutput = true;
             _groups.Add(Process.Start(start)!);
-            _groups[i].StandardInput.WriteLine(JsonSerializer.Serialize(new GroupSettings(
-                i, groups, options.Nodes, Math.Max(1, options.Joins / groups), options.AllStates, options.IsSwarmKit, tokens.Worker,
-                [.. Managers.Select(manager => manager.Address)], first.Description.TlsInfo.ToByteArray())));
+            _groups[i]
+                .StandardInput.WriteLine(
+                    JsonSerializer.Serialize(
+                        new GroupSettings(
+                            i,
+                            groups,
+                            options.Nodes,
+                            Math.Max(1, options.Joins / groups),
+                            options.AllStates,
+                            options.IsSwarmKit,
+                            tokens.Worker,
+                            [.. Managers.Select(manager => manager.Address)],
+                            first.Description.TlsInfo.ToByteArray()
+                        )
+                    )
+                );
         }
 
         // The processes respond when they have created their keys.
@@ -60,12 +73,27 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
         foreach (Process group in _groups)
         {
             string? line = await group.StandardOutput.ReadLineAsync(limit);
-            all.Add(JsonSerializer.Deserialize<GroupStatus>(line ?? throw new ScaleException("a process with nodes ended. Check the free memory."))!);
+            all.Add(
+                JsonSerializer.Deserialize<GroupStatus>(
+                    line ?? throw new ScaleException("a process with nodes ended. Check the free memory.")
+                )!
+            );
         }
 
-        return LastStatus = all.Aggregate((a, b) => new(
-            a.Sessions + b.Sessions, a.Running + b.Running, a.Draining + b.Draining, a.Samples + b.Samples, a.Late + b.Late,
-            a.Reopened + b.Reopened, a.Bytes + b.Bytes, [.. a.Delays, .. b.Delays], a.Error ?? b.Error));
+        return LastStatus = all.Aggregate(
+            (a, b) =>
+                new(
+                    a.Sessions + b.Sessions,
+                    a.Running + b.Running,
+                    a.Draining + b.Draining,
+                    a.Samples + b.Samples,
+                    a.Late + b.Late,
+                    a.Reopened + b.Reopened,
+                    a.Bytes + b.Bytes,
+                    [.. a.Delays, .. b.Delays],
+                    a.Error ?? b.Error
+                )
+        );
     }
 
     public ProcessUsage ReadUsage()
@@ -77,7 +105,8 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             managers.Sum(process => process.TotalProcessorTime.TotalSeconds),
             _groups.Sum(process => process.TotalProcessorTime.TotalSeconds) + Environment.CpuUsage.TotalTime.TotalSeconds,
             largest.WorkingSet64,
-            largest.Threads.Count);
+            largest.Threads.Count
+        );
     }
 
     /// <summary>Drains a node. Reads the node again if its version has changed.</summary>
@@ -88,7 +117,15 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             node.Spec.Availability = NodeSpec.Types.Availability.Drain;
             try
             {
-                await Control.UpdateNodeAsync(new() { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = node.Spec }, cancellationToken: limit);
+                await Control.UpdateNodeAsync(
+                    new()
+                    {
+                        NodeId = node.Id,
+                        NodeVersion = node.Meta.Version,
+                        Spec = node.Spec,
+                    },
+                    cancellationToken: limit
+                );
                 return;
             }
             catch (RpcException e) when (e.Status.Detail.Contains("out of sequence", StringComparison.Ordinal))
@@ -117,7 +154,10 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             try
             {
                 await Managers[^1].Control.ListClustersAsync(new(), cancellationToken: limit);
-                if ((await ListManagersAsync(limit)).FirstOrDefault(node => node.Description?.Hostname == name) is { ManagerStatus: not null } node)
+                if (
+                    (await ListManagersAsync(limit)).FirstOrDefault(node => node.Description?.Hostname == name) is
+                    { ManagerStatus: not null } node
+                )
                 {
                     await DrainAsync(node, limit);
                     return node;

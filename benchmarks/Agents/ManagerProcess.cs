@@ -24,15 +24,31 @@ internal sealed class ManagerProcess : IDisposable
         string disk = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         _folder = Directory.CreateDirectory(Path.Combine(disk, $"agents-{Environment.ProcessId}-{name}")).FullName;
         string socket = Path.Combine(_folder, "control");
-        Process = Process.Start("sh",
-        [
-            "-c", """exec "$@" </dev/null >"$0/log" 2>&1""", _folder, Path.GetFullPath(options.Program), "--state-dir", Path.Combine(_folder, "state"),
-            "--hostname", name, "--listen-remote-api", Address, "--listen-control-api", socket, "--log-level", "warn", .. joinArguments,
-            .. options.IsSwarmKit ? Array.Empty<string>() : ["--executor", "process", "--networks", "off"],
-        ]);
+        Process = Process.Start(
+            "sh",
+            [
+                "-c",
+                """exec "$@" </dev/null >"$0/log" 2>&1""",
+                _folder,
+                Path.GetFullPath(options.Program),
+                "--state-dir",
+                Path.Combine(_folder, "state"),
+                "--hostname",
+                name,
+                "--listen-remote-api",
+                Address,
+                "--listen-control-api",
+                socket,
+                "--log-level",
+                "warn",
+                .. joinArguments,
+                .. options.IsSwarmKit ? Array.Empty<string>() : ["--executor", "process", "--networks", "off"],
+            ]
+        );
 
         // The input of the guard ends with this program, even after kill -9.
-        string script = $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
+        string script =
+            $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
         _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, _folder]) { RedirectStandardInput = true })!;
         Channel = LoadChannels.Open(new UnixDomainSocketEndPoint(socket));
         Control = new Control.ControlClient(Channel);

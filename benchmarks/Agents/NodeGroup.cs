@@ -7,17 +7,52 @@ using Swarm.Api;
 namespace Agents;
 
 /// <summary>The settings of a process with nodes. It has each <c>Groups</c>-th node, from the number <c>Index</c>.</summary>
-internal sealed record GroupSettings(int Index, int Groups, int Nodes, int Joins, bool AllStates, bool IsSwarmKit, string Token, string[] Managers, byte[] Tls);
+internal sealed record GroupSettings(
+    int Index,
+    int Groups,
+    int Nodes,
+    int Joins,
+    bool AllStates,
+    bool IsSwarmKit,
+    string Token,
+    string[] Managers,
+    byte[] Tls
+);
 
 /// <summary>A request for the nodes with the numbers from <c>From</c> to <c>To</c> - 1.</summary>
 internal sealed record GroupRequest(GroupAction Action, int From = 0, int To = 0, Measured Measured = Measured.Nothing);
 
 /// <summary>The counters of nodes. <c>Running</c> excludes drained nodes: their tasks are <c>Draining</c>.</summary>
-internal sealed record GroupStatus(int Sessions, int Running, int Draining, int Samples, int Late, int Reopened, long Bytes, double[] Delays, string? Error);
+internal sealed record GroupStatus(
+    int Sessions,
+    int Running,
+    int Draining,
+    int Samples,
+    int Late,
+    int Reopened,
+    long Bytes,
+    double[] Delays,
+    string? Error
+);
 
-internal enum GroupAction { Status, Begin, End, Join, Drain, Kill }
+internal enum GroupAction
+{
+    Status,
+    Begin,
+    End,
+    Join,
+    Drain,
+    Kill,
+}
 
-internal enum Measured { Nothing, Join, Heartbeat, Assigned, LastState }
+internal enum Measured
+{
+    Nothing,
+    Join,
+    Heartbeat,
+    Assigned,
+    LastState,
+}
 
 /// <summary>The nodes of one child process. Each line of the input is a request, and each line of the output is a status.</summary>
 internal sealed class NodeGroup(GroupSettings settings)
@@ -46,7 +81,10 @@ internal sealed class NodeGroup(GroupSettings settings)
     {
         GroupSettings settings = JsonSerializer.Deserialize<GroupSettings>(Console.ReadLine() ?? "")!;
         var group = new NodeGroup(settings);
-        ThinNode[] nodes = [.. Enumerable.Range(0, settings.Nodes).Where(n => n % settings.Groups == settings.Index).Select(n => new ThinNode(n, group))];
+        ThinNode[] nodes =
+        [
+            .. Enumerable.Range(0, settings.Nodes).Where(n => n % settings.Groups == settings.Index).Select(n => new ThinNode(n, group)),
+        ];
 
         while (Console.ReadLine() is { } line)
         {
@@ -79,9 +117,15 @@ internal sealed class NodeGroup(GroupSettings settings)
         {
             switch (node.Number >= request.From && node.Number < request.To ? request.Action : GroupAction.Status)
             {
-                case GroupAction.Join: _ = Task.Run(node.RunAsync); break;
-                case GroupAction.Drain: node.IsDrained = true; break;
-                case GroupAction.Kill: node.Dispose(); break;
+                case GroupAction.Join:
+                    _ = Task.Run(node.RunAsync);
+                    break;
+                case GroupAction.Drain:
+                    node.IsDrained = true;
+                    break;
+                case GroupAction.Kill:
+                    node.Dispose();
+                    break;
             }
 
             if (!node.IsKilled)

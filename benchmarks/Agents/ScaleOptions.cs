@@ -56,7 +56,11 @@ internal sealed class ScaleOptions
 
     public string? Csv { get; private set; }
 
-    public string Name { get => field ?? (IsSwarmKit ? "SwarmKit" : "Swarm"); private set; }
+    public string Name
+    {
+        get => field ?? (IsSwarmKit ? "SwarmKit" : "Swarm");
+        private set;
+    }
 
     public bool Pauses { get; private set; }
 
@@ -68,43 +72,70 @@ internal sealed class ScaleOptions
         var rest = new Queue<string>(args);
         while (rest.TryDequeue(out string? word))
         {
-            string Value() => rest.TryDequeue(out string? value) && value != "" ? value : throw new ScaleException($"{word} needs a value. See --help.");
+            string Value() =>
+                rest.TryDequeue(out string? value) && value != "" ? value : throw new ScaleException($"{word} needs a value. See --help.");
             switch (word)
             {
-                case "--swarmd" or "--swarmkit": (options.Program, options.IsSwarmKit) = (Value(), word == "--swarmkit"); break;
-                case "--managers": options.Managers = Number(Value()); break;
-                case "--nodes": options.Nodes = Number(Value()); break;
-                case "--joins": options.Joins = Number(Value()); break;
-                case "--all-states": options.AllStates = true; break;
-                case "--network": options.HasNetwork = true; break;
-                case "--limit": options.Limit = TimeSpan.FromSeconds(Number(Value())); break;
-                case "--csv": options.Csv = Value(); break;
-                case "--name": options.Name = Value().Replace(',', ' '); break;
-                case "--pause": options.Pauses = true; break;
-                default: options.Steps.Add(ParseStep(word)); break;
+                case "--swarmd" or "--swarmkit":
+                    (options.Program, options.IsSwarmKit) = (Value(), word == "--swarmkit");
+                    break;
+                case "--managers":
+                    options.Managers = Number(Value());
+                    break;
+                case "--nodes":
+                    options.Nodes = Number(Value());
+                    break;
+                case "--joins":
+                    options.Joins = Number(Value());
+                    break;
+                case "--all-states":
+                    options.AllStates = true;
+                    break;
+                case "--network":
+                    options.HasNetwork = true;
+                    break;
+                case "--limit":
+                    options.Limit = TimeSpan.FromSeconds(Number(Value()));
+                    break;
+                case "--csv":
+                    options.Csv = Value();
+                    break;
+                case "--name":
+                    options.Name = Value().Replace(',', ' ');
+                    break;
+                case "--pause":
+                    options.Pauses = true;
+                    break;
+                default:
+                    options.Steps.Add(ParseStep(word));
+                    break;
             }
         }
 
-        return !File.Exists(options.Program) ? throw new ScaleException($"there is no program '{options.Program}'. Set --swarmd or --swarmkit.")
+        return !File.Exists(options.Program)
+                ? throw new ScaleException($"there is no program '{options.Program}'. Set --swarmd or --swarmkit.")
             : options.Steps is not [{ Name: "join" }, ..] ? throw new ScaleException("the first step must be join. See --help.")
             : options.Steps.Count(step => step.Name == "kill-leader") * 2 >= options.Managers
                 ? throw new ScaleException("a majority of the managers must remain after kill-leader. Increase --managers.")
             : options.CheckNodeCounts();
     }
 
-    private static ScaleStep ParseStep(string text) => text.Split(':') switch
-    {
-        ["join" or "kill-leader"] => new(text, text, 0),
-        [("join" or "idle" or "latency" or "create" or "drain" or "kill") and var name, var count] => new(text, name, Number(count)),
-        ["create", var count, ("wait" or "end" or "fail" or "hang") and var kind] => new(text, "create", Number(count), kind),
-        ["idle"] => throw new ScaleException("idle needs a time. Write idle:SECONDS."),
-        ["latency" or "create" or "drain" or "kill"] => throw new ScaleException($"{text} needs a number. Write {text}:N."),
-        ["create", _, var kind] => throw new ScaleException($"'{kind}' is not a kind of task. Write wait, end, fail or hang."),
-        _ => throw new ScaleException($"'{text}' is not an option or a step. See --help."),
-    };
+    private static ScaleStep ParseStep(string text) =>
+        text.Split(':') switch
+        {
+            ["join" or "kill-leader"] => new(text, text, 0),
+            [("join" or "idle" or "latency" or "create" or "drain" or "kill") and var name, var count] => new(text, name, Number(count)),
+            ["create", var count, ("wait" or "end" or "fail" or "hang") and var kind] => new(text, "create", Number(count), kind),
+            ["idle"] => throw new ScaleException("idle needs a time. Write idle:SECONDS."),
+            ["latency" or "create" or "drain" or "kill"] => throw new ScaleException($"{text} needs a number. Write {text}:N."),
+            ["create", _, var kind] => throw new ScaleException($"'{kind}' is not a kind of task. Write wait, end, fail or hang."),
+            _ => throw new ScaleException($"'{text}' is not an option or a step. See --help."),
+        };
 
     private static int Number(string text) =>
-        int.TryParse(text, out int number) && number > 0 ? number : throw new ScaleException($"'{text}' is not a number above 0. See --help.");
+        int.TryParse(text, out int number) && number > 0
+            ? number
+            : throw new ScaleException($"'{text}' is not a number above 0. See --help.");
 
     private ScaleOptions CheckNodeCounts()
     {
@@ -114,13 +145,21 @@ internal sealed class ScaleOptions
             if (step.Name == "join")
             {
                 int count = step.Count == 0 ? waiting : step.Count;
-                (waiting, active) = count > 0 && count <= waiting ? (waiting - count, active + count)
-                    : throw new ScaleException($"{step.Text} needs more nodes. {waiting} of {Nodes} nodes are left to join. Increase --nodes or join fewer.");
+                (waiting, active) =
+                    count > 0 && count <= waiting
+                        ? (waiting - count, active + count)
+                        : throw new ScaleException(
+                            $"{step.Text} needs more nodes. {waiting} of {Nodes} nodes are left to join. Increase --nodes or join fewer."
+                        );
             }
             else if (step.Name is "drain" or "kill")
             {
-                active = step.Count < active ? active - step.Count
-                    : throw new ScaleException($"{step.Text} would leave no node for the tasks. Active nodes before this step: {active}. Join more nodes.");
+                active =
+                    step.Count < active
+                        ? active - step.Count
+                        : throw new ScaleException(
+                            $"{step.Text} would leave no node for the tasks. Active nodes before this step: {active}. Join more nodes."
+                        );
             }
         }
 

@@ -7,14 +7,19 @@ namespace Agents;
 /// <summary>Draws line plots as SVG, with one line for each manager program. Repeated measurements give their median.</summary>
 internal static class ScalePlots
 {
-    private const int Left = 56, Right = 450, Top = 56, Bottom = 256;
+    private const int Left = 56,
+        Right = 450,
+        Top = 56,
+        Bottom = 256;
 
     private static readonly string[] Colors = ["#0969da", "#bc4c00", "#1a7f37", "#8250df"];
 
     public static void Write(string[] files, string folder)
     {
-        Dictionary<string, string>[] rows = [.. files.SelectMany(Read)
-            .Where(row => row["step"].Split(':') is ["join" or "create", ..] and not [_, _, not "wait"])];
+        Dictionary<string, string>[] rows =
+        [
+            .. files.SelectMany(Read).Where(row => row["step"].Split(':') is ["join" or "create", ..] and not [_, _, not "wait"]),
+        ];
         if (rows.Length == 0)
         {
             throw new ScaleException($"there is no join or create:N row in {string.Join(", ", files)}. Run these steps with --csv first.");
@@ -22,19 +27,29 @@ internal static class ScalePlots
 
         string[] programs = [.. rows.Select(row => row["program"]).Distinct().Order(StringComparer.Ordinal)];
         Directory.CreateDirectory(folder);
-        foreach ((string step, string x, string work) in new[] { ("join", "nodes", "all nodes joined"), ("create", "tasks", "all tasks run") })
+        foreach (
+            (string step, string x, string work) in new[] { ("join", "nodes", "all nodes joined"), ("create", "tasks", "all tasks run") }
+        )
         {
-            foreach ((string name, string y, string title) in new[]
+            foreach (
+                (string name, string y, string title) in new[]
+                {
+                    ("time", "total_wall_s", $"Seconds until {work}"),
+                    ("processor", "total_manager_s", $"Manager CPU seconds until {work}"),
+                    ("memory", "rss_mib", $"MiB of the manager when {work}"),
+                }
+            )
             {
-                ("time", "total_wall_s", $"Seconds until {work}"),
-                ("processor", "total_manager_s", $"Manager CPU seconds until {work}"),
-                ("memory", "rss_mib", $"MiB of the manager when {work}"),
-            })
-            {
-                (double X, double Y)[][] lines = [.. programs.Select(program => rows
-                    .Where(row => row["program"] == program && row["step"].Split(':')[0] == step)
-                    .GroupBy(row => Number(row[x]), row => Number(row[y]))
-                    .Select(same => (same.Key, same.Order().ElementAt(same.Count() / 2))).Order().ToArray())];
+                (double X, double Y)[][] lines =
+                [
+                    .. programs.Select(program =>
+                        rows.Where(row => row["program"] == program && row["step"].Split(':')[0] == step)
+                            .GroupBy(row => Number(row[x]), row => Number(row[y]))
+                            .Select(same => (same.Key, same.Order().ElementAt(same.Count() / 2)))
+                            .Order()
+                            .ToArray()
+                    ),
+                ];
                 if (lines.Any(line => line.Length > 0))
                 {
                     string file = Path.Combine(folder, $"scale-{name}-{x}.svg");
@@ -54,14 +69,18 @@ internal static class ScalePlots
             : throw new ScaleException($"'{file}' does not have the columns of this program. Use a file that --csv has written.");
     }
 
-    private static double Number(string text) => double.TryParse(text, CultureInfo.InvariantCulture, out double number) ? number
-        : throw new ScaleException($"'{text}' is not a number. Use a file that --csv has written.");
+    private static double Number(string text) =>
+        double.TryParse(text, CultureInfo.InvariantCulture, out double number)
+            ? number
+            : throw new ScaleException($"'{text}' is not a number. Use a file that --csv has written.");
 
     // Returns round values from 0 to at least the largest value.
     private static double[] Ticks(IEnumerable<double> values)
     {
         double max = Math.Max(values.Max(), 0.1);
-        double step = new[] { 1, 2, 5, 10 }.Select(factor => factor * Math.Pow(10, Math.Floor(Math.Log10(max / 5)))).First(size => size * 5 >= max);
+        double step = new[] { 1, 2, 5, 10 }
+            .Select(factor => factor * Math.Pow(10, Math.Floor(Math.Log10(max / 5))))
+            .First(size => size * 5 >= max);
         return [.. Enumerable.Range(0, (int)Math.Ceiling(max / step) + 1).Select(i => i * step)];
     }
 

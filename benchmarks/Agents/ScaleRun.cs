@@ -41,11 +41,15 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         {
             if (options.Pauses)
             {
-                Console.WriteLine($"Manager pid: {string.Join(' ', cluster.Managers.Select(manager => manager.Process.Id))}. Press Enter for {step.Text}.");
+                Console.WriteLine(
+                    $"Manager pid: {string.Join(' ', cluster.Managers.Select(manager => manager.Process.Id))}. Press Enter for {step.Text}."
+                );
                 Console.ReadLine();
             }
 
-            await run.LimitAsync(step.Text, options.Limit + TimeSpan.FromSeconds(step.Name == "idle" ? step.Count : 0), () => run.MeasureAsync(step));
+            await run.LimitAsync(step.Text, options.Limit + TimeSpan.FromSeconds(step.Name == "idle" ? step.Count : 0), () =>
+                run.MeasureAsync(step)
+            );
         }
     }
 
@@ -60,7 +64,8 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         catch (Exception e) when (e is OperationCanceledException or RpcException)
         {
             cluster.Managers.ForEach(manager => manager.ThrowIfEnded());
-            string state = cluster.LastStatus is not { } status ? ""
+            string state = cluster.LastStatus is not { } status
+                ? ""
                 : $" {status.Sessions} of {_joined - _killed} nodes have a session, and {status.Running} of {_tasks} tasks run."
                     + $" {status.Draining} tasks run on drained nodes. Last error of a node: {status.Error ?? "none"}";
             string problem = limit.IsCancellationRequested ? $"did not end within {time.TotalSeconds} s (--limit)" : $"failed: {e.Message}";
@@ -73,7 +78,11 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         await cluster.StartAsync(_limit);
         if (options.HasNetwork)
         {
-            var spec = new NetworkSpec { Annotations = new() { Name = "load" }, DriverConfig = new() { Name = "overlay" } };
+            var spec = new NetworkSpec
+            {
+                Annotations = new() { Name = "load" },
+                DriverConfig = new() { Name = "overlay" },
+            };
             spec.Ipam = new() { Configs = { new IPAMConfig { Subnet = "10.128.0.0/14" } } };
             _networkId = (await cluster.Control.CreateNetworkAsync(new() { Spec = spec }, cancellationToken: _limit)).Network.Id;
         }
@@ -85,16 +94,18 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
     private async Task MeasureAsync(ScaleStep step)
     {
         _note = "";
-        await (step.Name switch
-        {
-            "join" => JoinAsync(step.Count == 0 ? options.Nodes : _joined + step.Count),
-            "idle" => IdleAsync(step.Count),
-            "latency" => MeasureLatencyAsync(step.Count),
-            "create" => CreateAsync(step.Count, step.Kind),
-            "drain" => DrainAsync(step.Count),
-            "kill" => KillAsync(step.Count),
-            _ => KillLeaderAsync(),
-        });
+        await (
+            step.Name switch
+            {
+                "join" => JoinAsync(step.Count == 0 ? options.Nodes : _joined + step.Count),
+                "idle" => IdleAsync(step.Count),
+                "latency" => MeasureLatencyAsync(step.Count),
+                "create" => CreateAsync(step.Count, step.Kind),
+                "drain" => DrainAsync(step.Count),
+                "kill" => KillAsync(step.Count),
+                _ => KillLeaderAsync(),
+            }
+        );
         double seconds = Stopwatch.GetElapsedTime(_begin.Time).TotalSeconds;
         ProcessUsage usage = cluster.ReadUsage();
         GroupStatus status = await cluster.SendAsync(new(GroupAction.End), _limit);
@@ -106,12 +117,23 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         _table.Add(
             step,
             [
-                nodes, _tasks, seconds, processor, usage.LoadSeconds - _begin.Usage.LoadSeconds, usage.Memory / 1048576.0, usage.Threads,
-                Percentile(0.5), Percentile(0.99), status.Late - _begin.Status.Late, status.Reopened - _begin.Status.Reopened,
-                Idle(100 * processor / seconds), Idle((usage.Memory - _emptyMemory) / 1024.0 / nodes),
+                nodes,
+                _tasks,
+                seconds,
+                processor,
+                usage.LoadSeconds - _begin.Usage.LoadSeconds,
+                usage.Memory / 1048576.0,
+                usage.Threads,
+                Percentile(0.5),
+                Percentile(0.99),
+                status.Late - _begin.Status.Late,
+                status.Reopened - _begin.Status.Reopened,
+                Idle(100 * processor / seconds),
+                Idle((usage.Memory - _emptyMemory) / 1024.0 / nodes),
                 Idle((status.Bytes - _begin.Status.Bytes) / seconds / nodes),
             ],
-            _note);
+            _note
+        );
     }
 
     private async Task BeginAsync(Measured measured)
@@ -129,8 +151,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         {
             await Task.Delay(20, _limit);
             status = await cluster.SendAsync(new(GroupAction.Status), _limit);
-        }
-        while (status.Sessions < _joined - _killed || status.Running < _tasks || status.Draining > 0 || status.Samples < samples);
+        } while (status.Sessions < _joined - _killed || status.Running < _tasks || status.Draining > 0 || status.Samples < samples);
     }
 
     private async Task JoinAsync(int total)
@@ -182,7 +203,12 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
             task.Networks.Add(new NetworkAttachmentConfig { Target = _networkId });
         }
 
-        var spec = new ServiceSpec { Annotations = new() { Name = $"load-{_services}" }, Task = task, Replicated = new() { Replicas = (ulong)replicas } };
+        var spec = new ServiceSpec
+        {
+            Annotations = new() { Name = $"load-{_services}" },
+            Task = task,
+            Replicated = new() { Replicas = (ulong)replicas },
+        };
         try
         {
             await cluster.Control.CreateServiceAsync(new() { Spec = spec }, cancellationToken: _limit);
@@ -206,7 +232,9 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         // One response holds about 2,000 nodes.
         foreach (string[] chunk in names.Chunk(500))
         {
-            nodes.AddRange((await cluster.Control.ListNodesAsync(new() { Filters = new() { Names = { chunk } } }, cancellationToken: _limit)).Nodes);
+            nodes.AddRange(
+                (await cluster.Control.ListNodesAsync(new() { Filters = new() { Names = { chunk } } }, cancellationToken: _limit)).Nodes
+            );
         }
 
         await cluster.SendAsync(new(GroupAction.Drain, _retired - count, _retired), _limit);
@@ -214,14 +242,21 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         await Parallel.ForEachAsync(
             nodes,
             new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = _limit },
-            async (node, limit) => await cluster.DrainAsync(node, limit));
+            async (node, limit) => await cluster.DrainAsync(node, limit)
+        );
         await WaitAsync();
     }
 
     private async Task KillAsync(int count)
     {
         HashSet<string> names = Retire(count);
-        var request = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "node", Action = WatchActionKind.WatchActionUpdate } } };
+        var request = new WatchRequest
+        {
+            Entries =
+            {
+                new WatchRequest.Types.WatchEntry { Kind = "node", Action = WatchActionKind.WatchActionUpdate },
+            },
+        };
         using var watch = new Watch.WatchClient(cluster.Managers[0].Channel).Watch(request, cancellationToken: _limit);
 
         // The first message confirms that the watch has started.
@@ -233,7 +268,11 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         {
             foreach (Node node in watch.ResponseStream.Current.Events.Select(change => change.Object.Node))
             {
-                if (node.Status?.State == NodeStatus.Types.State.Down && names.Remove(node.Description?.Hostname ?? "") && names.Count == count - 1)
+                if (
+                    node.Status?.State == NodeStatus.Types.State.Down
+                    && names.Remove(node.Description?.Hostname ?? "")
+                    && names.Count == count - 1
+                )
                 {
                     await BeginAsync(Measured.LastState);
                 }
@@ -241,8 +280,10 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         }
 
         (TimeSpan first, TimeSpan last) = (Stopwatch.GetElapsedTime(killed, _begin.Time), Stopwatch.GetElapsedTime(killed));
-        _note = names.Count > 0 ? throw new ScaleException($"the manager ended the watch before {names.Count} nodes were DOWN. Repeat the run.")
-            : $"DOWN from {first.TotalSeconds:0.0} to {last.TotalSeconds:0.0} s after the kill.";
+        _note =
+            names.Count > 0
+                ? throw new ScaleException($"the manager ended the watch before {names.Count} nodes were DOWN. Repeat the run.")
+                : $"DOWN from {first.TotalSeconds:0.0} to {last.TotalSeconds:0.0} s after the kill.";
         await WaitAsync();
     }
 

@@ -41,7 +41,9 @@ internal sealed class ThinNode : IDisposable
 
         // Managers have limits for each address, and an address has few ports.
         _address = new IPAddress([127, (byte)(1 + (number / 62500)), (byte)(number / 250 % 250), (byte)(1 + (number % 250))]);
-        _signingRequest = ByteString.CopyFromUtf8(new CertificateRequest("CN=node", _key, HashAlgorithmName.SHA256).CreateSigningRequestPem());
+        _signingRequest = ByteString.CopyFromUtf8(
+            new CertificateRequest("CN=node", _key, HashAlgorithmName.SHA256).CreateSigningRequestPem()
+        );
     }
 
     public int Number { get; }
@@ -62,7 +64,7 @@ internal sealed class ThinNode : IDisposable
     public async Task RunAsync()
     {
         SslStreamCertificateContext? certificate = null;
-        for (double backoff = 0; !IsKilled;)
+        for (double backoff = 0; !IsKilled; )
         {
             // Real nodes have their own processors. Here, too many handshakes at the same time would all exceed their time limit.
             await _group.Slots.WaitAsync();
@@ -76,7 +78,10 @@ internal sealed class ThinNode : IDisposable
             {
                 Status status = (e as RpcException)?.Status ?? new Status(StatusCode.Unknown, e.Message);
                 _group.LastError = IsKilled ? _group.LastError : $"{NameOf(Number)}: {status.StatusCode}: {status.Detail}";
-                if (status.Detail.Contains("session invalid", StringComparison.Ordinal) || status.Detail.Contains("not registered", StringComparison.Ordinal))
+                if (
+                    status.Detail.Contains("session invalid", StringComparison.Ordinal)
+                    || status.Detail.Contains("not registered", StringComparison.Ordinal)
+                )
                 {
                     _sessionId = "";
                 }
@@ -95,9 +100,7 @@ internal sealed class ThinNode : IDisposable
     private static async Task DiscardAsync<T>(AsyncServerStreamingCall<T> call)
         where T : class
     {
-        while (await call.ResponseStream.MoveNext())
-        {
-        }
+        while (await call.ResponseStream.MoveNext()) { }
     }
 
     private static async Task FollowNetworksAsync(GrpcChannel channel, string sessionId)
@@ -153,14 +156,18 @@ internal sealed class ThinNode : IDisposable
         do
         {
             response = await authority.NodeCertificateStatusAsync(new() { NodeId = issued.NodeId }, limit);
-        }
-        while (response.Status.State == IssuanceStatus.Types.State.Pending);
+        } while (response.Status.State == IssuanceStatus.Types.State.Pending);
 
         using var leaf = X509Certificate2.CreateFromPem(response.Certificate.Certificate_.ToStringUtf8());
         _manager = "";
 
         // With its own list of roots, .NET does not search the roots of the machine.
-        return SslStreamCertificateContext.Create(leaf.CopyWithPrivateKey(_key), null, offline: true, SslCertificateTrust.CreateForX509Collection([]));
+        return SslStreamCertificateContext.Create(
+            leaf.CopyWithPrivateKey(_key),
+            null,
+            offline: true,
+            SslCertificateTrust.CreateForX509Collection([])
+        );
     }
 
     private async Task HoldSessionAsync(SslStreamCertificateContext certificate)
@@ -186,7 +193,12 @@ internal sealed class ThinNode : IDisposable
         ];
         if (!_group.Settings.IsSwarmKit)
         {
-            parts.Add(RepeatAsync(() => DiscardAsync(new NodeRequests.NodeRequestsClient(channel).Follow(new FollowNodeRequestsRequest())), closed.Token));
+            parts.Add(
+                RepeatAsync(
+                    () => DiscardAsync(new NodeRequests.NodeRequestsClient(channel).Follow(new FollowNodeRequestsRequest())),
+                    closed.Token
+                )
+            );
             parts.Add(RepeatAsync(() => FollowNetworksAsync(channel, _sessionId), closed.Token));
         }
 
@@ -199,39 +211,45 @@ internal sealed class ThinNode : IDisposable
         throw new IOException("the manager closed a stream of the session");
     }
 
-    private NodeDescription Describe() => new()
-    {
-        Hostname = NameOf(Number),
-        Platform = new Platform { Architecture = "x86_64", Os = "linux" },
-        Resources = new Resources { NanoCpus = 8_000_000_000, MemoryBytes = 32L << 30 },
-        TlsInfo = _group.Tls,
-        Engine = new EngineDescription
+    private NodeDescription Describe() =>
+        new()
         {
-            Labels = { [NodeVersions.Label] = NodeVersions.Current },
-            Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker }, NetworkDrivers.Describe("overlay") },
-        },
-    };
+            Hostname = NameOf(Number),
+            Platform = new Platform { Architecture = "x86_64", Os = "linux" },
+            Resources = new Resources { NanoCpus = 8_000_000_000, MemoryBytes = 32L << 30 },
+            TlsInfo = _group.Tls,
+            Engine = new EngineDescription
+            {
+                Labels = { [NodeVersions.Label] = NodeVersions.Current },
+                Plugins =
+                {
+                    new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker },
+                    NetworkDrivers.Describe("overlay"),
+                },
+            },
+        };
 
     private async Task FollowManagersAsync(IAsyncStreamReader<SessionMessage> session)
     {
         do
         {
             _managers = session.Current.Managers.Count > 0 ? [.. session.Current.Managers.Select(manager => manager.Peer.Addr)] : _managers;
-        }
-        while (await session.MoveNext());
+        } while (await session.MoveNext());
     }
 
     private async Task SendHeartbeatsAsync(Dispatcher.DispatcherClient dispatcher, CancellationToken closed)
     {
         var request = new HeartbeatRequest { SessionId = _sessionId };
         TimeSpan period = TimeSpan.Zero;
-        for (long due = Stopwatch.GetTimestamp(); ;)
+        for (long due = Stopwatch.GetTimestamp(); ; )
         {
             TimeSpan limit = period * 0.75 > CallLimit && !_group.Settings.IsSwarmKit ? period * 0.75 : CallLimit;
             long sent = Stopwatch.GetTimestamp();
             try
             {
-                period = (await dispatcher.HeartbeatAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: default)).Period.ToTimeSpan();
+                period = (
+                    await dispatcher.HeartbeatAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: default)
+                ).Period.ToTimeSpan();
             }
             finally
             {

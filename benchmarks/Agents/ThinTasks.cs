@@ -70,8 +70,18 @@ internal sealed class ThinTasks(NodeGroup group)
             var now = Timestamp.FromDateTime(DateTime.UtcNow);
             foreach ((Entry task, TaskState state) in batch)
             {
-                var status = new ClusterTaskStatus { Timestamp = now, State = state, Message = "simulated" };
-                status.Container = new ContainerStatus { ContainerId = task.Id, Pid = 1, ExitCode = state == TaskState.Failed ? 1 : 0 };
+                var status = new ClusterTaskStatus
+                {
+                    Timestamp = now,
+                    State = state,
+                    Message = "simulated",
+                };
+                status.Container = new ContainerStatus
+                {
+                    ContainerId = task.Id,
+                    Pid = 1,
+                    ExitCode = state == TaskState.Failed ? 1 : 0,
+                };
                 request.Updates.Add(new UpdateTaskStatusRequest.Types.TaskStatusUpdate { TaskId = task.Id, Status = status });
             }
 
@@ -102,22 +112,31 @@ internal sealed class ThinTasks(NodeGroup group)
         }
     }
 
-    private TaskState NextState(Entry task) => !group.Settings.AllStates || task.Target == TaskState.Shutdown ? task.Target : task.Reported switch
-    {
-        < TaskState.Accepted => TaskState.Accepted,
-        TaskState.Accepted => TaskState.Preparing,
-        TaskState.Preparing => TaskState.Ready,
-        TaskState.Ready => TaskState.Starting,
-        TaskState.Starting => TaskState.Running,
-        _ => task.Target,
-    };
+    private TaskState NextState(Entry task) =>
+        !group.Settings.AllStates || task.Target == TaskState.Shutdown
+            ? task.Target
+            : task.Reported switch
+            {
+                < TaskState.Accepted => TaskState.Accepted,
+                TaskState.Accepted => TaskState.Preparing,
+                TaskState.Preparing => TaskState.Ready,
+                TaskState.Ready => TaskState.Starting,
+                TaskState.Starting => TaskState.Running,
+                _ => task.Target,
+            };
 
     private void Update(ClusterTask assigned, bool isNewSession)
     {
         if (!_tasks.TryGetValue(assigned.Id, out Entry? task))
         {
             IList<string> args = assigned.Spec.Container.Args;
-            TaskState last = args[0] switch { "end" => TaskState.Complete, "fail" => TaskState.Failed, "hang" => TaskState.Starting, _ => TaskState.Running };
+            TaskState last = args[0] switch
+            {
+                "end" => TaskState.Complete,
+                "fail" => TaskState.Failed,
+                "hang" => TaskState.Starting,
+                _ => TaskState.Running,
+            };
             _tasks[assigned.Id] = task = new Entry(assigned.Id, last, long.Parse(args[1], CultureInfo.InvariantCulture));
             if (task.Created >= group.StepStart)
             {
@@ -127,7 +146,8 @@ internal sealed class ThinTasks(NodeGroup group)
 
         // A SwarmKit manager acknowledges a report before it has stored it. So a new session can start with older states.
         TaskState reported = isNewSession || task.Reported == TaskState.New ? assigned.Status.State : task.Reported;
-        task.Target = reported > TaskState.Running ? reported
+        task.Target =
+            reported > TaskState.Running ? reported
             : assigned.DesiredState > TaskState.Complete ? TaskState.Shutdown
             : assigned.DesiredState < TaskState.Running ? TaskState.Ready
             : task.Last;

@@ -57,16 +57,21 @@ public class AssignmentBenchmarks
         var snapshot = new StoreSnapshot();
         for (int i = 0; i < Tasks; i++)
         {
-            snapshot.Tasks.Add(new ClusterTask
-            {
-                Id = "task" + i,
-                NodeId = NodeId,
-                ServiceId = "service",
-                Slot = (ulong)i + 1,
-                DesiredState = i == 0 ? desired : TaskState.Running,
-                Spec = new TaskSpec { Container = new ContainerSpec { Image = "nginx", Env = { "A=1", "B=2" } } },
-                Status = new ClusterTaskStatus { State = TaskState.Running },
-            });
+            snapshot.Tasks.Add(
+                new ClusterTask
+                {
+                    Id = "task" + i,
+                    NodeId = NodeId,
+                    ServiceId = "service",
+                    Slot = (ulong)i + 1,
+                    DesiredState = i == 0 ? desired : TaskState.Running,
+                    Spec = new TaskSpec
+                    {
+                        Container = new ContainerSpec { Image = "nginx", Env = { "A=1", "B=2" } },
+                    },
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                }
+            );
         }
 
         return snapshot;

@@ -35,13 +35,28 @@ public class DnsBenchmarks
     [Benchmark]
     public bool Answer() => _zone.WriteResponse(_query, _answer, isStream: false, _turn++, out _) == DnsResult.Answered;
 
-    private static DnsNetwork Network() => new("backend", Enumerable.Range(0, 1000).Select(static s =>
-    {
-        string name = "service" + s.ToString(CultureInfo.InvariantCulture);
-        return new DnsService(name, [.. Enumerable.Range(0, 10).Select(t =>
-            new DnsTask(string.Create(CultureInfo.InvariantCulture, $"{name}.{t}.x"), [new IPAddress([10, 1, (byte)(s / 10), (byte)(s % 10 * 10 + t)])]))])
-        {
-            VirtualAddresses = [new IPAddress([10, 0, (byte)(s >> 8), (byte)s])],
-        };
-    }));
+    private static DnsNetwork Network() =>
+        new(
+            "backend",
+            Enumerable
+                .Range(0, 1000)
+                .Select(static s =>
+                {
+                    string name = "service" + s.ToString(CultureInfo.InvariantCulture);
+                    return new DnsService(
+                        name,
+                        [
+                            .. Enumerable
+                                .Range(0, 10)
+                                .Select(t => new DnsTask(
+                                    string.Create(CultureInfo.InvariantCulture, $"{name}.{t}.x"),
+                                    [new IPAddress([10, 1, (byte)(s / 10), (byte)(s % 10 * 10 + t)])]
+                                )),
+                        ]
+                    )
+                    {
+                        VirtualAddresses = [new IPAddress([10, 0, (byte)(s >> 8), (byte)s])],
+                    };
+                })
+        );
 }

@@ -24,17 +24,22 @@ internal sealed class SchedulingLoad
     public SchedulingLoad(int services, Annotations? labels = null, Action<TaskSpec>? change = null)
     {
         TaskSpec[] specs = [.. Enumerable.Range(0, services).Select(_ => CreateSpec(change))];
-        _tasks = [.. Enumerable.Range(0, TaskCount).Select(i => new ClusterTask
-        {
-            Id = $"task{i:D21}",
-            ServiceId = $"service{i % services:D18}",
-            ServiceAnnotations = labels,
-            SpecVersion = new ObjectVersion { Index = 7 },
-            Slot = (ulong)(i / services) + 1,
-            DesiredState = TaskState.Running,
-            Status = new ClusterTaskStatus { State = TaskState.Pending },
-            Spec = specs[i % services],
-        })];
+        _tasks =
+        [
+            .. Enumerable
+                .Range(0, TaskCount)
+                .Select(i => new ClusterTask
+                {
+                    Id = $"task{i:D21}",
+                    ServiceId = $"service{i % services:D18}",
+                    ServiceAnnotations = labels,
+                    SpecVersion = new ObjectVersion { Index = 7 },
+                    Slot = (ulong)(i / services) + 1,
+                    DesiredState = TaskState.Running,
+                    Status = new ClusterTaskStatus { State = TaskState.Pending },
+                    Spec = specs[i % services],
+                }),
+        ];
     }
 
     /// <summary>Reports all nodes and tasks to a new queue and runs it until no work is left.</summary>
@@ -64,20 +69,21 @@ internal sealed class SchedulingLoad
         return placed;
     }
 
-    private static Node CreateNode(int number) => new()
-    {
-        Id = $"node{number:D21}",
-        Spec = new NodeSpec
+    private static Node CreateNode(int number) =>
+        new()
         {
-            Annotations = new Annotations { Labels = { ["zone"] = $"zone{number % 3}", ["rack"] = $"rack{number % 10}" } },
-        },
-        Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
-        Description = new NodeDescription
-        {
-            Engine = new EngineDescription(),
-            Resources = new Resources { NanoCpus = 32_000_000_000, MemoryBytes = 64L << 30 },
-        },
-    };
+            Id = $"node{number:D21}",
+            Spec = new NodeSpec
+            {
+                Annotations = new Annotations { Labels = { ["zone"] = $"zone{number % 3}", ["rack"] = $"rack{number % 10}" } },
+            },
+            Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
+            Description = new NodeDescription
+            {
+                Engine = new EngineDescription(),
+                Resources = new Resources { NanoCpus = 32_000_000_000, MemoryBytes = 64L << 30 },
+            },
+        };
 
     private static TaskSpec CreateSpec(Action<TaskSpec>? change)
     {
@@ -85,7 +91,10 @@ internal sealed class SchedulingLoad
         {
             Container = new ContainerSpec(),
             Placement = new Placement(),
-            Resources = new ResourceRequirements { Reservations = new Resources { NanoCpus = 100_000_000, MemoryBytes = 64 << 20 } },
+            Resources = new ResourceRequirements
+            {
+                Reservations = new Resources { NanoCpus = 100_000_000, MemoryBytes = 64 << 20 },
+            },
         };
         change?.Invoke(spec);
         return spec;

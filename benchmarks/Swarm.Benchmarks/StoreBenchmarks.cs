@@ -33,17 +33,19 @@ public class StoreBenchmarks : IDisposable
         {
             int n = i;
             _ids[i] = ids.NewId();
-            _ = _writer.SubmitAsync("fill", tx => tx.Create(new ClusterTask
-            {
-                Id = _ids[n],
-                ServiceId = $"service-{n % Services}",
-                Slot = (ulong)(n / Services) + 1,
-                NodeId = $"node-{n % 1000}",
-                DesiredState = TaskState.Running,
-                Status = new() { State = TaskState.Running },
-                Spec = new() { Container = new() { Image = "nginx" } },
-                ServiceAnnotations = new() { Name = $"web-{n % Services}" },
-            }));
+            _ = _writer.SubmitAsync("fill", tx => tx.Create(
+                    new ClusterTask
+                    {
+                        Id = _ids[n],
+                        ServiceId = $"service-{n % Services}",
+                        Slot = (ulong)(n / Services) + 1,
+                        NodeId = $"node-{n % 1000}",
+                        DesiredState = TaskState.Running,
+                        Status = new() { State = TaskState.Running },
+                        Spec = new() { Container = new() { Image = "nginx" } },
+                        ServiceAnnotations = new() { Name = $"web-{n % Services}" },
+                    }
+                ));
             _mailbox.RunAll();
         }
     }

@@ -13,7 +13,9 @@ using Microsoft.Build.Framework;
 public sealed class WritePackageReadme : Microsoft.Build.Utilities.Task
 {
     private static readonly Regex Parts = new Regex(
-        @"(?<code>^```[\s\S]*?^```)|(?<comment><!--[\s\S]*?-->\s*)|\[(?<text>[^\[\]]+)\]\((?<target>[^()\s]+)\)", RegexOptions.Multiline);
+        @"(?<code>^```[\s\S]*?^```)|(?<comment><!--[\s\S]*?-->\s*)|\[(?<text>[^\[\]]+)\]\((?<target>[^()\s]+)\)",
+        RegexOptions.Multiline
+    );
 
     /// <summary>Gets or sets the path of the project's README.</summary>
     [Required]

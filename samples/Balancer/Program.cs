@@ -21,12 +21,24 @@ using NetworkNamespace host = NetworkNamespace.Create();
 NetworkNamespace[] namespaces = [.. tasks.Select(NetworkNamespace.Create)];
 Process[] processes = [.. namespaces.Select((ns, i) => ns.Run(() => Process.Start(Environment.ProcessPath!, ["--serve", tasks[i]])))];
 await using HostNetworking networking = host.Run(static () => new HostNetworking());
-var service = new OverlayService("web", [virtualAddress], [.. tasks.Select((t, i) => new OverlayBackend(t, [AddressOf(i)]) { Weight = weights[i] })]);
-var desired = new HostNetworks(IPAddress.Loopback, [new OverlayNetwork("front", 4097, [IPNetwork.Parse("10.0.9.0/24")], [IPAddress.Parse("10.0.9.1")])
+var service = new OverlayService(
+    "web",
+    [virtualAddress],
+    [.. tasks.Select((t, i) => new OverlayBackend(t, [AddressOf(i)]) { Weight = weights[i] })]
+);
+var desired = new HostNetworks(
+    IPAddress.Loopback,
+    [
+        new OverlayNetwork("front", 4097, [IPNetwork.Parse("10.0.9.0/24")], [IPAddress.Parse("10.0.9.1")])
+        {
+            Endpoints = [.. tasks.Select((t, i) => new OverlayEndpoint(t, t, [AddressOf(i)]))],
+            Services = [service],
+        },
+    ]
+)
 {
-    Endpoints = [.. tasks.Select((t, i) => new OverlayEndpoint(t, t, [AddressOf(i)]))],
-    Services = [service],
-}]) { Owner = "sample" };
+    Owner = "sample",
+};
 try
 {
     foreach (Exception failure in networking.Apply(desired).Failures)
@@ -35,7 +47,9 @@ try
         return 1;
     }
 
-    Console.WriteLine($"{virtualAddress} leads to {tasks.Length} processes with weights {string.Join(", ", weights)}, by {networking.Balancer}.");
+    Console.WriteLine(
+        $"{virtualAddress} leads to {tasks.Length} processes with weights {string.Join(", ", weights)}, by {networking.Balancer}."
+    );
     using var stop = new CancellationTokenSource();
     Console.CancelKeyPress += (_, e) => (e.Cancel, _) = (true, stop.CancelAsync());
     Dictionary<string, int> answers;
@@ -43,10 +57,15 @@ try
     {
         answers = await Replica.AskAsync(namespaces[0], virtualAddress, times: 100);
         await Task.Delay(TimeSpan.FromSeconds(2)); // the kernel updates its counters every two seconds
-        Console.WriteLine(string.Join("   ", networking.GetStatistics().Select(s =>
-            $"{s.Backend}: {answers.GetValueOrDefault(s.Backend)} responses, {s.Connections} connections in total")));
-    }
-    while (!args.Contains("--once") && !stop.IsCancellationRequested);
+        Console.WriteLine(
+            string.Join(
+                "   ",
+                networking
+                    .GetStatistics()
+                    .Select(s => $"{s.Backend}: {answers.GetValueOrDefault(s.Backend)} responses, {s.Connections} connections in total")
+            )
+        );
+    } while (!args.Contains("--once") && !stop.IsCancellationRequested);
     bool isRight = tasks.Select((t, i) => answers.GetValueOrDefault(t) == 100 * weights[i] / weights.Sum()).All(static r => r);
     Console.WriteLine(isRight ? "Each process received its share of the connections." : "The shares of the connections are wrong.");
     return isRight ? 0 : 1;

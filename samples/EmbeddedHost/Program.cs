@@ -7,8 +7,8 @@ using Swarm.Hosting;
 // Start this program three times: docs/embedding.md has the commands. On separate machines, Peers and Secret are the only options.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string name = builder.Configuration["node-name"] ?? "one";
-builder.Services
-    .AddSwarmNode(node =>
+builder
+    .Services.AddSwarmNode(node =>
     {
         node.Peers = (builder.Configuration["peers"] ?? "127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(',');
         node.Secret = builder.Configuration["Cluster:Secret"];
@@ -30,9 +30,19 @@ builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("S
 WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
 app.MapGet("/hello", () => $"hello from {name}");
-app.MapGet("/greeter", (IHttpClientFactory http, CancellationToken stop) => http.CreateClient().GetStringAsync(new Uri("http://greeter/hello"), stop));
-app.MapGet("/managers", (SwarmNode node) => string.Join(
-    '\n', node.Manager?.ManagerStatuses.Members.Where(m => !m.IsLearner).Select(m => $"{m.Addr} {(m.IsLeader ? "leader" : "follower")}") ?? []));
-app.MapGet("/tasks", async (SwarmClient cluster, CancellationToken stop) => string.Join(
-    '\n', (await cluster.Tasks.ListAsync(cancellationToken: stop)).Select(t => $"{t.ServiceAnnotations.Name} {t.Status.State} on {t.NodeId}")));
+app.MapGet("/greeter", (IHttpClientFactory http, CancellationToken stop) =>
+    http.CreateClient().GetStringAsync(new Uri("http://greeter/hello"), stop)
+);
+app.MapGet("/managers", (SwarmNode node) =>
+    string.Join(
+        '\n',
+        node.Manager?.ManagerStatuses.Members.Where(m => !m.IsLearner).Select(m => $"{m.Addr} {(m.IsLeader ? "leader" : "follower")}") ?? []
+    )
+);
+app.MapGet("/tasks", async (SwarmClient cluster, CancellationToken stop) =>
+    string.Join(
+        '\n',
+        (await cluster.Tasks.ListAsync(cancellationToken: stop)).Select(t => $"{t.ServiceAnnotations.Name} {t.Status.State} on {t.NodeId}")
+    )
+);
 await app.RunAsync();

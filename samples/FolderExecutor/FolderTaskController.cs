@@ -38,9 +38,10 @@ internal sealed class FolderTaskController(string root, ClusterTask task) : Task
         return MoveAsync("copying", "ready");
     }
 
-    protected override Task OnStartAsync(CancellationToken stop) => WasStarted
-        ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, "the folder is already live")
-        : MoveAsync("ready", "live");
+    protected override Task OnStartAsync(CancellationToken stop) =>
+        WasStarted
+            ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, "the folder is already live")
+            : MoveAsync("ready", "live");
 
     protected override async Task OnWaitAsync(CancellationToken stop)
     {

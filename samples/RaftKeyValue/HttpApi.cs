@@ -48,7 +48,8 @@ internal sealed class HttpApi
         // After this call, the state includes all writes that were acknowledged before the read started.
         await _node.ReadBarrierAsync(stop);
         return _member.State.Pairs.TryGetValue(Checked(key), out byte[]? value)
-            ? Results.Bytes(value, "application/octet-stream") : Line(404, $"there is no key '{key}'");
+            ? Results.Bytes(value, "application/octet-stream")
+            : Line(404, $"there is no key '{key}'");
     }
 
     private async Task<IResult> PutAsync(string? key, HttpRequest request, CancellationToken stop)
@@ -70,7 +71,8 @@ internal sealed class HttpApi
         RaftStatus status = await _node.GetStatusAsync();
         return Results.Text(
             $"id {_node.Id}\nleader {_node.Leader}\nterm {_node.Term}\napplied {_node.AppliedIndex}\nlog {status.FirstIndex}-{status.LastIndex}\n"
-            + $"keys {_member.State.Pairs.Count}\nmembers {string.Join(' ', _member.State.Addresses.Members.Select(m => $"{m.Key}={m.Value}"))}\n");
+                + $"keys {_member.State.Pairs.Count}\nmembers {string.Join(' ', _member.State.Addresses.Members.Select(m => $"{m.Key}={m.Value}"))}\n"
+        );
     }
 
     private async Task<IResult> AddMemberAsync(string id, HttpRequest request, CancellationToken stop)
@@ -106,7 +108,11 @@ internal sealed class HttpApi
         {
             // First transfer the leadership. Otherwise the group has no leader until the next election.
             RaftStatus status = await _node.GetStatusAsync();
-            ulong next = status.Members.Where(m => m.Id != member && !m.IsLearner && m.RecentActive).OrderBy(m => m.Match).LastOrDefault().Id;
+            ulong next = status
+                .Members.Where(m => m.Id != member && !m.IsLearner && m.RecentActive)
+                .OrderBy(m => m.Match)
+                .LastOrDefault()
+                .Id;
             if (next == 0)
             {
                 return Line(409, $"member {member} is the leader, and no other member can replace it now. Try again later");
@@ -143,7 +149,10 @@ internal sealed class HttpApi
         }
         catch (BadHttpRequestException e)
         {
-            rejection = Line(e.StatusCode, e.StatusCode == 413 ? $"the value is too large: the maximum is {Command.MaxValue} bytes" : e.Message);
+            rejection = Line(
+                e.StatusCode,
+                e.StatusCode == 413 ? $"the value is too large: the maximum is {Command.MaxValue} bytes" : e.Message
+            );
         }
         catch (OperationCanceledException)
         {
@@ -175,8 +184,8 @@ internal sealed class HttpApi
         }
     }
 
-    private static string Checked(string? key) => key is { Length: > 0 and <= Command.MaxKey }
-        ? key : throw new FormatException($"a key must have 1 to {Command.MaxKey} characters");
+    private static string Checked(string? key) =>
+        key is { Length: > 0 and <= Command.MaxKey } ? key : throw new FormatException($"a key must have 1 to {Command.MaxKey} characters");
 
     private static IResult Line(int status, string text) => Results.Text(text + "\n", statusCode: status);
 }

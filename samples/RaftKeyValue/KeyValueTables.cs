@@ -8,8 +8,10 @@ namespace RaftKeyValue;
 /// <summary>The state after one log entry. It is also the content of a snapshot.</summary>
 internal sealed record KeyValueTables(ImmutableSortedDictionary<string, byte[]> Pairs, RaftAddresses Members)
 {
-    public static readonly KeyValueTables Empty =
-        new(ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal), RaftAddresses.Empty);
+    public static readonly KeyValueTables Empty = new(
+        ImmutableSortedDictionary.Create<string, byte[]>(StringComparer.Ordinal),
+        RaftAddresses.Empty
+    );
 
     public void Write(Stream content, CancellationToken cancellationToken)
     {

@@ -33,7 +33,15 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
             KeepEntries = options.SnapshotEntries / 10,
         };
         var workQueues = RaftWorkQueues.OfThreads(options.Id);
-        Node = new RaftNode(settings, initial, new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing), State, Transport, this, workQueues);
+        Node = new RaftNode(
+            settings,
+            initial,
+            new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
+            State,
+            Transport,
+            this,
+            workQueues
+        );
     }
 
     public KeyValueState State { get; }
@@ -102,10 +110,12 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
     {
         if (found.IsNew != options.First is not null)
         {
-            throw new IOException(found.IsNew
-                ? $"{options.Data} contains no log. If it was lost, remove member {options.Id}, and add a member with a new id. " +
-                    "Use --new only for the first start of a new group, and --join only for the first start of a new member"
-                : $"{options.Data} already contains a log. Start this member without {options.First}");
+            throw new IOException(
+                found.IsNew
+                    ? $"{options.Data} contains no log. If it was lost, remove member {options.Id}, and add a member with a new id. "
+                        + "Use --new only for the first start of a new group, and --join only for the first start of a new member"
+                    : $"{options.Data} already contains a log. Start this member without {options.First}"
+            );
         }
 
         if (!options.IsNewGroup)
@@ -113,9 +123,17 @@ internal sealed class Member : IRaftObserver, IAsyncDisposable
             return found.State;
         }
 
-        var begun = RaftInitialState.Bootstrap(
-            [.. options.Peers.Select(p => RaftAddresses.CreateChange(ConfChangeType.AddNode, p.Key, p.Value.ToString()))]);
-        disk.Append(new Ready { Entries = begun.Entries, HardState = begun.HardState, MustSync = true });
+        var begun = RaftInitialState.Bootstrap([
+            .. options.Peers.Select(p => RaftAddresses.CreateChange(ConfChangeType.AddNode, p.Key, p.Value.ToString())),
+        ]);
+        disk.Append(
+            new Ready
+            {
+                Entries = begun.Entries,
+                HardState = begun.HardState,
+                MustSync = true,
+            }
+        );
         return begun;
     }
 

@@ -6,7 +6,13 @@ namespace RaftKeyValue;
 
 /// <summary>The checked options of the command line.</summary>
 internal sealed record MemberOptions(
-    ulong Id, IReadOnlyDictionary<ulong, IPEndPoint> Peers, string Data, IPEndPoint Http, string? First, int SnapshotEntries)
+    ulong Id,
+    IReadOnlyDictionary<ulong, IPEndPoint> Peers,
+    string Data,
+    IPEndPoint Http,
+    string? First,
+    int SnapshotEntries
+)
 {
     public const string Usage =
         "usage: RaftKeyValue --id N --peers N=ADDRESS:PORT,... --data DIR --http ADDRESS:PORT [--new | --join] [--snapshot-entries N]";
@@ -28,7 +34,9 @@ internal sealed record MemberOptions(
             string name = args[i];
             if (name is "--new" or "--join")
             {
-                first = first is null ? name : throw new FormatException("--new and --join are only for the first start: use one of them, once");
+                first = first is null
+                    ? name
+                    : throw new FormatException("--new and --join are only for the first start: use one of them, once");
             }
             else if (name is not ("--id" or "--peers" or "--data" or "--http" or "--snapshot-entries"))
             {
@@ -53,19 +61,28 @@ internal sealed record MemberOptions(
 
         string every = values.GetValueOrDefault("--snapshot-entries", "10000");
         return int.TryParse(every, NumberStyles.None, CultureInfo.InvariantCulture, out int entries) && entries >= 1
-            ? new MemberOptions(id, peers, Path.GetFullPath(Required(values, "--data")), ParseAddress("--http", Required(values, "--http")), first, entries)
+            ? new MemberOptions(
+                id,
+                peers,
+                Path.GetFullPath(Required(values, "--data")),
+                ParseAddress("--http", Required(values, "--http")),
+                first,
+                entries
+            )
             : throw new FormatException($"--snapshot-entries must be a number of at least 1, not '{every}'");
     }
 
     /// <summary>Parses the id of a member.</summary>
     public static ulong ParseId(string what, string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id) && id > 0
-            ? id : throw new FormatException($"{what} must be a number of at least 1, not '{text}'");
+            ? id
+            : throw new FormatException($"{what} must be a number of at least 1, not '{text}'");
 
     /// <summary>Parses an IP address with a port.</summary>
     public static IPEndPoint ParseAddress(string what, string text) =>
         text.Contains(':', StringComparison.Ordinal) && IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port > 0
-            ? address : throw new FormatException($"{what} must be an IP address and a port such as 127.0.0.1:7001, not '{text}'");
+            ? address
+            : throw new FormatException($"{what} must be an IP address and a port such as 127.0.0.1:7001, not '{text}'");
 
     private static SortedDictionary<ulong, IPEndPoint> ParsePeers(string text)
     {

@@ -4,9 +4,11 @@
 using System.Globalization;
 using Swarm.Testing;
 
-if (args.Length < 2
+if (
+    args.Length < 2
     || !ulong.TryParse(args[0], NumberStyles.None, CultureInfo.InvariantCulture, out ulong first)
-    || !int.TryParse(args[1], NumberStyles.None, CultureInfo.InvariantCulture, out int count))
+    || !int.TryParse(args[1], NumberStyles.None, CultureInfo.InvariantCulture, out int count)
+)
 {
     await Console.Error.WriteLineAsync("Error: usage: Simulate FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]");
     return 2;
@@ -30,8 +32,9 @@ for (ulong seed = first; seed < first + (ulong)count; seed++)
         results.Add(result);
         Console.WriteLine(
             $"seed {seed}: trace {result.TraceHash:x16}, {result.Steps} steps, {result.TasksStarted} tasks started, "
-            + $"{result.MessagesLost} messages lost, {result.Changes} writes, "
-            + $"converged after {result.ConvergedAfter.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s");
+                + $"{result.MessagesLost} messages lost, {result.Changes} writes, "
+                + $"converged after {result.ConvergedAfter.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture)} s"
+        );
     }
     catch (InvalidOperationException e)
     {

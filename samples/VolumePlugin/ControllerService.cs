@@ -16,7 +16,9 @@ internal sealed class ControllerService(VolumeFiles files) : Controller.Controll
         if (request.Parameters.Count > 0)
         {
             throw VolumeFiles.Error(
-                StatusCode.InvalidArgument, $"the option {request.Parameters.Keys.First()} is unknown: this plugin has no options");
+                StatusCode.InvalidArgument,
+                $"the option {request.Parameters.Keys.First()} is unknown: this plugin has no options"
+            );
         }
 
         if (request.VolumeCapabilities.Any(static c => c.Block is not null))
@@ -43,17 +45,24 @@ internal sealed class ControllerService(VolumeFiles files) : Controller.Controll
 
     /// <inheritdoc/>
     public override Task<ControllerPublishVolumeResponse> ControllerPublishVolume(
-        ControllerPublishVolumeRequest request, ServerCallContext context)
+        ControllerPublishVolumeRequest request,
+        ServerCallContext context
+    )
     {
-        bool isShared = request.VolumeCapability?.AccessMode?.Mode
-            is Mode.MultiNodeReaderOnly or Mode.MultiNodeSingleWriter or Mode.MultiNodeMultiWriter;
+        bool isShared =
+            request.VolumeCapability?.AccessMode?.Mode
+            is Mode.MultiNodeReaderOnly
+                or Mode.MultiNodeSingleWriter
+                or Mode.MultiNodeMultiWriter;
         files.Attach(request.VolumeId, request.NodeId, isShared);
         return Task.FromResult(new ControllerPublishVolumeResponse { PublishContext = { ["attached"] = request.NodeId } });
     }
 
     /// <inheritdoc/>
     public override Task<ControllerUnpublishVolumeResponse> ControllerUnpublishVolume(
-        ControllerUnpublishVolumeRequest request, ServerCallContext context)
+        ControllerUnpublishVolumeRequest request,
+        ServerCallContext context
+    )
     {
         files.Detach(request.VolumeId, request.NodeId);
         return Task.FromResult(new ControllerUnpublishVolumeResponse());
@@ -61,10 +70,15 @@ internal sealed class ControllerService(VolumeFiles files) : Controller.Controll
 
     /// <inheritdoc/>
     public override Task<ControllerGetCapabilitiesResponse> ControllerGetCapabilities(
-        ControllerGetCapabilitiesRequest request, ServerCallContext context) => Task.FromResult(new ControllerGetCapabilitiesResponse
-        {
-            Capabilities = { Capability(RpcType.CreateDeleteVolume), Capability(RpcType.PublishUnpublishVolume) },
-        });
+        ControllerGetCapabilitiesRequest request,
+        ServerCallContext context
+    ) =>
+        Task.FromResult(
+            new ControllerGetCapabilitiesResponse
+            {
+                Capabilities = { Capability(RpcType.CreateDeleteVolume), Capability(RpcType.PublishUnpublishVolume) },
+            }
+        );
 
     private static ControllerServiceCapability Capability(RpcType type) =>
         new() { Rpc = new ControllerServiceCapability.Types.RPC { Type = type } };

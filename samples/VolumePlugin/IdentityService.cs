@@ -14,7 +14,10 @@ internal sealed class IdentityService(NodePosition position) : Identity.Identity
         Task.FromResult(new GetPluginInfoResponse { Name = "files.swarm.example", VendorVersion = "1.0" });
 
     /// <inheritdoc/>
-    public override Task<GetPluginCapabilitiesResponse> GetPluginCapabilities(GetPluginCapabilitiesRequest request, ServerCallContext context)
+    public override Task<GetPluginCapabilitiesResponse> GetPluginCapabilities(
+        GetPluginCapabilitiesRequest request,
+        ServerCallContext context
+    )
     {
         var response = new GetPluginCapabilitiesResponse { Capabilities = { Capability(ServiceType.ControllerService) } };
         if (position.Topology is not null)

@@ -21,13 +21,15 @@ internal sealed class NodeService(VolumeFiles files, NodePosition position) : No
 
     /// <inheritdoc/>
     public override Task<NodeGetCapabilitiesResponse> NodeGetCapabilities(NodeGetCapabilitiesRequest request, ServerCallContext context) =>
-        Task.FromResult(new NodeGetCapabilitiesResponse
-        {
-            Capabilities =
+        Task.FromResult(
+            new NodeGetCapabilitiesResponse
             {
-                new NodeServiceCapability { Rpc = new NodeServiceCapability.Types.RPC { Type = RpcType.StageUnstageVolume } },
-            },
-        });
+                Capabilities =
+                {
+                    new NodeServiceCapability { Rpc = new NodeServiceCapability.Types.RPC { Type = RpcType.StageUnstageVolume } },
+                },
+            }
+        );
 
     /// <inheritdoc/>
     public override Task<NodeStageVolumeResponse> NodeStageVolume(NodeStageVolumeRequest request, ServerCallContext context)

@@ -5,13 +5,13 @@ using Swarm.Samples.VolumePlugin;
 // Run on each node: VolumePlugin --socket /run/files.sock --data /mnt/shared --node node-1 [--zone east]
 // All nodes must have the same files in --data, for example with NFS.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-string Require(string name) => builder.Configuration[name]
+string Require(string name) =>
+    builder.Configuration[name]
     ?? throw new ArgumentException($"--{name} is missing. Use: VolumePlugin --socket SOCKET --data DIRECTORY --node NAME [--zone ZONE]");
 
 string socket = Path.GetFullPath(Require("socket"));
 File.Delete(socket);
-builder.WebHost.ConfigureKestrel(
-    server => server.ListenUnixSocket(socket, static listen => listen.Protocols = HttpProtocols.Http2));
+builder.WebHost.ConfigureKestrel(server => server.ListenUnixSocket(socket, static listen => listen.Protocols = HttpProtocols.Http2));
 builder.Services.AddSingleton(new VolumeFiles(Path.GetFullPath(Require("data"))));
 builder.Services.AddSingleton(new NodePosition(Require("node"), builder.Configuration["zone"] ?? ""));
 builder.Services.AddGrpc();

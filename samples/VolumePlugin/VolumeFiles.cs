@@ -10,9 +10,16 @@ namespace Swarm.Samples.VolumePlugin;
 /// <param name="root">The directory that all nodes share.</param>
 internal sealed class VolumeFiles(string root)
 {
-    private const UnixFileMode AllUsers = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute
-        | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+    private const UnixFileMode AllUsers =
+        UnixFileMode.UserRead
+        | UnixFileMode.UserWrite
+        | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead
+        | UnixFileMode.GroupWrite
+        | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead
+        | UnixFileMode.OtherWrite
+        | UnixFileMode.OtherExecute;
 
     /// <summary>Creates a volume. Tasks can run as any user, so all users can write to it.</summary>
     public void Create(string id)
@@ -78,8 +85,10 @@ internal sealed class VolumeFiles(string root)
 
     private string NodesOf(string id) => Path.Combine(root, "nodes", CheckName(id));
 
-    private static string CheckName(string name) => name.Length > 0 && name is not ("." or "..") && !name.Contains('/', StringComparison.Ordinal)
-        ? name : throw Error(StatusCode.InvalidArgument, $"'{name}' is not a valid name");
+    private static string CheckName(string name) =>
+        name.Length > 0 && name is not ("." or "..") && !name.Contains('/', StringComparison.Ordinal)
+            ? name
+            : throw Error(StatusCode.InvalidArgument, $"'{name}' is not a valid name");
 
     private static void DeleteDirectory(string path)
     {

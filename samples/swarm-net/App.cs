@@ -27,13 +27,21 @@ internal static class App
 
         try
         {
-            return await result.InvokeAsync(new InvocationConfiguration { Output = output, Error = error, EnableDefaultExceptionHandler = false });
+            return await result.InvokeAsync(
+                new InvocationConfiguration
+                {
+                    Output = output,
+                    Error = error,
+                    EnableDefaultExceptionHandler = false,
+                }
+            );
         }
         catch (OperationCanceledException)
         {
             return 0;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException or JsonException)
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException or JsonException)
         {
             await error.WriteLineAsync("Error: " + e.Message);
             return Failure;
@@ -50,25 +58,54 @@ internal static class App
         };
 
         var show = new Command("show", "Show the objects of an owner in the kernel") { owner };
-        show.SetAction((parsed, _) => WithAsync(networking => WriteLines(output, networking.GetEntries(parsed.GetRequiredValue(owner)), "nothing")));
+        show.SetAction(
+            (parsed, _) => WithAsync(networking => WriteLines(output, networking.GetEntries(parsed.GetRequiredValue(owner)), "nothing"))
+        );
         var apply = new Command("apply", "Change the kernel to match the file") { file, watch };
-        apply.SetAction((parsed, token) => ApplyAsync(DesiredStateFile.Read(parsed.GetRequiredValue(file)), parsed.GetValue(watch), output, error, token));
+        apply.SetAction(
+            (parsed, token) =>
+                ApplyAsync(DesiredStateFile.Read(parsed.GetRequiredValue(file)), parsed.GetValue(watch), output, error, token)
+        );
         var diff = new Command("diff", "Show what apply would change. The exit code is 1 if there are differences") { file };
-        diff.SetAction((parsed, _) => WithAsync(networking =>
-        {
-            IReadOnlyList<string> steps = networking.Diff(DesiredStateFile.Read(parsed.GetRequiredValue(file)));
-            WriteLines(output, steps, "nothing to do");
-            return steps.Count == 0 ? 0 : Failure;
-        }));
+        diff.SetAction(
+            (parsed, _) =>
+                WithAsync(networking =>
+                {
+                    IReadOnlyList<string> steps = networking.Diff(DesiredStateFile.Read(parsed.GetRequiredValue(file)));
+                    WriteLines(output, steps, "nothing to do");
+                    return steps.Count == 0 ? 0 : Failure;
+                })
+        );
         var doctor = new Command("doctor", "Check what this machine supports, and show how to fix problems");
         doctor.SetAction((_, _) => Task.FromResult(Doctor.Examine(output) ? 0 : Failure));
         var clean = new Command("clean", "Remove all objects of an owner from the kernel") { owner };
-        clean.SetAction((parsed, _) => WithAsync(networking =>
-            WriteReport(networking.Clear(new HostNetworks(System.Net.IPAddress.Loopback, []) { Owner = parsed.GetRequiredValue(owner) }), output, error)));
-        return new RootCommand("Configures the networks of this host: tunnels, virtual addresses, published ports") { show, apply, diff, doctor, clean };
+        clean.SetAction(
+            (parsed, _) =>
+                WithAsync(networking =>
+                    WriteReport(
+                        networking.Clear(new HostNetworks(System.Net.IPAddress.Loopback, []) { Owner = parsed.GetRequiredValue(owner) }),
+                        output,
+                        error
+                    )
+                )
+        );
+        return new RootCommand("Configures the networks of this host: tunnels, virtual addresses, published ports")
+        {
+            show,
+            apply,
+            diff,
+            doctor,
+            clean,
+        };
     }
 
-    private static async Task<int> ApplyAsync(HostNetworks desired, bool isWatched, TextWriter output, TextWriter error, CancellationToken cancellationToken)
+    private static async Task<int> ApplyAsync(
+        HostNetworks desired,
+        bool isWatched,
+        TextWriter output,
+        TextWriter error,
+        CancellationToken cancellationToken
+    )
     {
         await using var networking = new HostNetworking();
         int code = WriteReport(networking.Apply(desired), output, error);

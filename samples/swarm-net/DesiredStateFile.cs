@@ -32,7 +32,8 @@ internal static class DesiredStateFile
     {
         try
         {
-            return JsonSerializer.Deserialize<HostNetworks>(File.ReadAllText(file.FullName), s_options) ?? throw new JsonException("the file is empty");
+            return JsonSerializer.Deserialize<HostNetworks>(File.ReadAllText(file.FullName), s_options)
+                ?? throw new JsonException("the file is empty");
         }
         catch (JsonException e)
         {
@@ -55,6 +56,7 @@ internal static class DesiredStateFile
             }
         }
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(value!.ToString());
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value!.ToString());
     }
 }

@@ -21,10 +21,16 @@ internal static class Doctor
         void Check(string what, bool isNeeded, string? wrong)
         {
             isFine &= wrong is null || !isNeeded;
-            output.WriteLine($"{(wrong is null ? "ok      " : isNeeded ? "MISSING " : "without ")}{what}{(wrong is null ? "" : ": " + wrong)}");
+            output.WriteLine(
+                $"{(wrong is null ? "ok      " : isNeeded ? "MISSING " : "without ")}{what}{(wrong is null ? "" : ": " + wrong)}"
+            );
         }
 
-        Check("network namespaces", true, Try(static () => NetworkNamespace.Create().Dispose(), "run it as root, or with CAP_SYS_ADMIN and CAP_NET_ADMIN"));
+        Check(
+            "network namespaces",
+            true,
+            Try(static () => NetworkNamespace.Create().Dispose(), "run it as root, or with CAP_SYS_ADMIN and CAP_NET_ADMIN")
+        );
         if (!isFine)
         {
             return false;
@@ -37,16 +43,26 @@ internal static class Doctor
 
         NetworkingCapabilities found = NetworkingCapabilities.Probe();
         Check("packet filter", true, found.Balancer is null ? "install nftables or iptables: apt-get install nftables iptables" : null);
-        Check("IPVS", false, found.Ipvs == IpvsSupport.Available
-            ? null : $"this kernel has no module ip_vs. {found.Balancer} is used instead, and direct return is not available");
+        Check(
+            "IPVS",
+            false,
+            found.Ipvs == IpvsSupport.Available
+                ? null
+                : $"this kernel has no module ip_vs. {found.Balancer} is used instead, and direct return is not available"
+        );
         Check("encryption", false, Try(trial.AddEncryption, "this kernel has no module esp4, or lacks its ciphers"));
-        Check($"UDP port {TunnelPort}", true, Try(
-            static () =>
-            {
-                using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
-                socket.Bind(new IPEndPoint(IPAddress.Any, TunnelPort));
-            },
-            "another program or another tunnel uses this port. If the tunnel belongs to another owner, set a different tunnelPort"));
+        Check(
+            $"UDP port {TunnelPort}",
+            true,
+            Try(
+                static () =>
+                {
+                    using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+                    socket.Bind(new IPEndPoint(IPAddress.Any, TunnelPort));
+                },
+                "another program or another tunnel uses this port. If the tunnel belongs to another owner, set a different tunnelPort"
+            )
+        );
         return isFine;
     }
 

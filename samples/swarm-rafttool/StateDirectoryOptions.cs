@@ -8,29 +8,29 @@ namespace Swarm.Samples.RaftTool;
 internal sealed class StateDirectoryOptions
 {
     /// <summary>Gets the option for the state directory.</summary>
-    public Option<string> StateDirectory { get; } = new("--state-dir", "-d")
-    {
-        Description = "State directory of the manager, which must be stopped",
-        DefaultValueFactory = static _ => "/var/lib/swarmd",
-        Recursive = true,
-        HelpName = "directory",
-    };
+    public Option<string> StateDirectory { get; } =
+        new("--state-dir", "-d")
+        {
+            Description = "State directory of the manager, which must be stopped",
+            DefaultValueFactory = static _ => "/var/lib/swarmd",
+            Recursive = true,
+            HelpName = "directory",
+        };
 
     /// <summary>Gets the option for the unlock key of a locked manager.</summary>
-    public Option<string> UnlockKey { get; } = new("--unlock-key")
-    {
-        Description = "Unlock key of the cluster, if its managers are locked",
-        DefaultValueFactory = static _ => "",
-        Recursive = true,
-        HelpName = "key",
-    };
+    public Option<string> UnlockKey { get; } =
+        new("--unlock-key")
+        {
+            Description = "Unlock key of the cluster, if its managers are locked",
+            DefaultValueFactory = static _ => "",
+            Recursive = true,
+            HelpName = "key",
+        };
 
     /// <summary>Creates the option that removes secrets from the output.</summary>
     /// <returns>The option.</returns>
-    public static Option<bool> Redact() => new("--redact")
-    {
-        Description = "Remove secrets from the output: data, keys, tokens, and the values of environment variables",
-    };
+    public static Option<bool> Redact() =>
+        new("--redact") { Description = "Remove secrets from the output: data, keys, tokens, and the values of environment variables" };
 
     /// <summary>Creates a command that uses the state directory.</summary>
     /// <param name="name">The name of the command.</param>
@@ -56,7 +56,10 @@ internal sealed class StateDirectoryOptions
         command.SetAction(result =>
         {
             string key = result.GetValue(UnlockKey)!;
-            using var manager = StoppedManager.Open(result.GetValue(StateDirectory)!, key.Length > 0 ? Security.UnlockKey.Parse(key) : null);
+            using var manager = StoppedManager.Open(
+                result.GetValue(StateDirectory)!,
+                key.Length > 0 ? Security.UnlockKey.Parse(key) : null
+            );
             return run(manager, result);
         });
         return command;

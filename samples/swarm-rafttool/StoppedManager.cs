@@ -51,8 +51,9 @@ internal sealed class StoppedManager : IDisposable
         if (!System.IO.Directory.Exists(raft))
         {
             throw new SwarmException(
-                SwarmErrorCode.NotFound, $"there is no raft data in {full} (no directory 'raft'). Set the state directory of a manager " +
-                    "with --state-dir");
+                SwarmErrorCode.NotFound,
+                $"there is no raft data in {full} (no directory 'raft'). Set the state directory of a manager " + "with --state-dir"
+            );
         }
 
         IDisposable? directoryLock = null;
@@ -67,8 +68,7 @@ internal sealed class StoppedManager : IDisposable
         catch (LogIOException e) when (e.Operation == DiskOperation.Lock)
         {
             directoryLock?.Dispose();
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"the state directory {full} is in use. Stop its swarmd first", e);
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the state directory {full} is in use. Stop its swarmd first", e);
         }
         catch (ManagerLockedException e) when (!e.IsKeyWrong)
         {
@@ -76,7 +76,9 @@ internal sealed class StoppedManager : IDisposable
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"this manager is locked: {e.File} is encrypted. Add --unlock-key SWMKEY-1-… to this command. "
-                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager", e);
+                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager",
+                e
+            );
         }
         catch
         {
@@ -99,8 +101,11 @@ internal sealed class StoppedManager : IDisposable
         catch (InvalidDataException e)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"the snapshot up to entry {Recovery.State.Snapshot.Index} is not damaged, but it was " +
-                    $"not written by a manager: {e.Message}", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"the snapshot up to entry {Recovery.State.Snapshot.Index} is not damaged, but it was "
+                    + $"not written by a manager: {e.Message}",
+                e
+            );
         }
     }
 

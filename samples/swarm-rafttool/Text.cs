@@ -9,7 +9,8 @@ namespace Swarm.Samples.RaftTool;
 internal static class Text
 {
     private static readonly JsonFormatter Formatter = new(
-        JsonFormatter.Settings.Default.WithIndentation().WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor)));
+        JsonFormatter.Settings.Default.WithIndentation().WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor))
+    );
 
     /// <summary>Formats one object.</summary>
     /// <param name="message">The object.</param>

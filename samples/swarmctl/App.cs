@@ -114,13 +114,15 @@ internal static class App
     private static string? FindError(ParseResult result)
     {
         Token[] words = [.. result.Tokens.TakeWhile(static t => t.Type != TokenType.DoubleDash)];
-        string? flag = result.CommandResult.Command.Arguments
-            .SelectMany(a => result.GetResult(a)?.Tokens ?? [])
+        string? flag = result
+            .CommandResult.Command.Arguments.SelectMany(a => result.GetResult(a)?.Tokens ?? [])
             .Where(t => words.Contains(t))
             .Select(static t => t.Value)
             .Concat(result.UnmatchedTokens)
             .FirstOrDefault(static word => word.Length > 1 && word[0] == '-');
-        return flag is not null ? $"unknown flag {flag}" : result.Errors.Count > 0 ? result.Errors[0].Message : null;
+        return flag is not null ? $"unknown flag {flag}"
+            : result.Errors.Count > 0 ? result.Errors[0].Message
+            : null;
     }
 
     private static string CommandPath(ParseResult result)

@@ -26,7 +26,10 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     // Other names of commands, as in docker. Only stacks have commands with the names deploy and rm.
     private static readonly Dictionary<string, string[]> Aliases = new(StringComparer.Ordinal)
     {
-        ["ls"] = ["list"], ["remove"] = ["rm"], ["rm"] = ["remove", "down"], ["deploy"] = ["up"],
+        ["ls"] = ["list"],
+        ["remove"] = ["rm"],
+        ["rm"] = ["remove", "down"],
+        ["deploy"] = ["up"],
     };
 
     private const string DefaultSocket = "/var/run/swarmd.sock";
@@ -53,36 +56,38 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     public Func<bool> IsOutputClosed { get; init; } = static () => false;
 
     /// <summary>Gets the flag with the path of the control socket.</summary>
-    public Option<string> Socket { get; } = new("--socket", "-s")
-    {
-        Description = $"Control socket of a manager. The variable {SocketVariable} changes the default",
-        Recursive = true,
-        HelpName = "path",
-        DefaultValueFactory = static _ => Environment.GetEnvironmentVariable(SocketVariable) is { Length: > 0 } path ? path : DefaultSocket,
-    };
+    public Option<string> Socket { get; } =
+        new("--socket", "-s")
+        {
+            Description = $"Control socket of a manager. The variable {SocketVariable} changes the default",
+            Recursive = true,
+            HelpName = "path",
+            DefaultValueFactory = static _ =>
+                Environment.GetEnvironmentVariable(SocketVariable) is { Length: > 0 } path ? path : DefaultSocket,
+        };
 
     /// <summary>Gets the flag with the path of a client file.</summary>
-    public Option<string?> ClientFile { get; } = new("--client")
-    {
-        Description = "File of 'swarmctl client create', to control a cluster from another machine. "
-            + $"The variable {ClientVariable} changes the default",
-        Recursive = true,
-        HelpName = "path",
-    };
+    public Option<string?> ClientFile { get; } =
+        new("--client")
+        {
+            Description =
+                "File of 'swarmctl client create', to control a cluster from another machine. "
+                + $"The variable {ClientVariable} changes the default",
+            Recursive = true,
+            HelpName = "path",
+        };
 
     /// <summary>Gets the flag that prints ids instead of names.</summary>
-    public Option<bool> NoResolve { get; } = new("--no-resolve", "-n")
-    {
-        Description = "Do not try to map IDs to names when displaying them",
-        Recursive = true,
-    };
+    public Option<bool> NoResolve { get; } =
+        new("--no-resolve", "-n") { Description = "Do not try to map IDs to names when displaying them", Recursive = true };
 
     /// <summary>Gets the flag that also shows an earlier state.</summary>
-    public Option<bool> EarlierState { get; } = new("--earlier-state")
-    {
-        Description = "While the managers have no leader, show the last known state. This is the default in a terminal",
-        Recursive = true,
-    };
+    public Option<bool> EarlierState { get; } =
+        new("--earlier-state")
+        {
+            Description = "While the managers have no leader, show the last known state. This is the default in a terminal",
+            Recursive = true,
+        };
 
     /// <summary>Throws an error for the user if a condition is false.</summary>
     /// <param name="condition">The condition.</param>
@@ -115,8 +120,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     /// <param name="symbols">The arguments and options of the command.</param>
     /// <param name="run">The action.</param>
     /// <returns>The command.</returns>
-    public Command CreateCommandWithExitCode(
-        string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task<int>> run)
+    public Command CreateCommandWithExitCode(string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task<int>> run)
     {
         var command = new Command(name, description);
         Array.ForEach(Aliases.GetValueOrDefault(name, []), command.Aliases.Add);
@@ -132,12 +136,14 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             }
         }
 
-        command.SetAction(async (result, cancellationToken) =>
-        {
-            await using SwarmClient client = Connect(result);
-            SwarmClient reader = AcceptsEarlierState(result) ? AcceptEarlierState(client) : client;
-            return await run(new Invocation(this, result, reader, cancellationToken));
-        });
+        command.SetAction(
+            async (result, cancellationToken) =>
+            {
+                await using SwarmClient client = Connect(result);
+                SwarmClient reader = AcceptsEarlierState(result) ? AcceptEarlierState(client) : client;
+                return await run(new Invocation(this, result, reader, cancellationToken));
+            }
+        );
         return command;
     }
 
@@ -155,7 +161,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
                 // After a restart, the manager does not know when it lost its leader.
                 error.WriteLine(
                     "Warning: this is an earlier state, because the managers have had no leader for at least "
-                        + $"{Human.FormatDuration(time.GetUtcNow() - since).ToLowerInvariant()}. Start more than half of the managers.");
+                        + $"{Human.FormatDuration(time.GetUtcNow() - since).ToLowerInvariant()}. Start more than half of the managers."
+                );
             }
         });
     }

@@ -8,8 +8,7 @@ if (images is null)
     SystemRoots.Ignore();
 }
 
-var cli = new Cli(
-    Console.Out, Console.Error, TimeProvider.System, static path => new SwarmClient(path), live: !Console.IsOutputRedirected)
+var cli = new Cli(Console.Out, Console.Error, TimeProvider.System, static path => new SwarmClient(path), live: !Console.IsOutputRedirected)
 {
     Images = images,
     IsOutputClosed = OutputPipe.IsClosed,

@@ -18,7 +18,8 @@ internal static class ClusterFlags
 
     private static readonly Option<string> JoinAddr = new("--join-addr")
     {
-        Description = "Address of a manager to join, HOST:PORT. Commas separate several managers. With this option and --join-token, a node that "
+        Description =
+            "Address of a manager to join, HOST:PORT. Commas separate several managers. With this option and --join-token, a node that "
             + "lost its state directory joins again",
         DefaultValueFactory = static _ => "",
     };
@@ -36,14 +37,16 @@ internal static class ClusterFlags
 
     private static readonly Option<string[]> ExternalCa = new("--external-ca")
     {
-        Description = "Authority that signs the certificates of the new cluster, such as protocol=cfssl,url=https://ca:8888/api/v1/cfssl/sign. "
+        Description =
+            "Authority that signs the certificates of the new cluster, such as protocol=cfssl,url=https://ca:8888/api/v1/cfssl/sign. "
             + "Can be repeated",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<uint> ElectionTick = new("--election-tick")
     {
-        Description = "Number of ticks without a leader until a manager starts an election. Greater than --heartbeat-tick, at most 10000. "
+        Description =
+            "Number of ticks without a leader until a manager starts an election. Greater than --heartbeat-tick, at most 10000. "
             + "A tick is 100 ms, or 1 s if SwarmKit managers are members",
         DefaultValueFactory = static _ => 10,
     };
@@ -56,7 +59,8 @@ internal static class ClusterFlags
 
     private static readonly Option<string[]> AddressPools = new("--default-addr-pool")
     {
-        Description = $"Range from which the networks of the new cluster get their subnets. Can be repeated. Default: {AddressPoolRules.Default}",
+        Description =
+            $"Range from which the networks of the new cluster get their subnets. Can be repeated. Default: {AddressPoolRules.Default}",
         AllowMultipleArgumentsPerToken = false,
     };
 
@@ -74,17 +78,30 @@ internal static class ClusterFlags
 
     private static readonly Option<bool> ForceNewCluster = new("--force-new-cluster")
     {
-        Description = "Make this manager the only manager, with the complete state of its log. Use this once, after a majority was permanently lost",
+        Description =
+            "Make this manager the only manager, with the complete state of its log. Use this once, after a majority was permanently lost",
     };
 
     private static readonly Option<bool> NoNewCluster = new("--no-new-cluster")
     {
-        Description = "Do not create a cluster if the state directory is empty, because it can be lost. Instead, create it once with 'swarmd init'",
+        Description =
+            "Do not create a cluster if the state directory is empty, because it can be lost. Instead, create it once with 'swarmd init'",
     };
 
     /// <summary>Gets all options.</summary>
     public static Option[] All =>
-        [JoinAddr, JoinToken, .. ForNewClusters, .. ForStarts, NoNewCluster, ElectionTick, HeartbeatTick, AddressPools, SubnetSize, DataPathPort];
+        [
+            JoinAddr,
+            JoinToken,
+            .. ForNewClusters,
+            .. ForStarts,
+            NoNewCluster,
+            ElectionTick,
+            HeartbeatTick,
+            AddressPools,
+            SubnetSize,
+            DataPathPort,
+        ];
 
     /// <summary>Gets the options that only apply to the creation of a cluster.</summary>
     public static Option[] ForNewClusters => [AutoLock, ExternalCa];
@@ -103,7 +120,8 @@ internal static class ClusterFlags
     /// <param name="stateDirectory">The state directory.</param>
     /// <returns>The error. Null if the node can start.</returns>
     public static string? FindMissingCluster(ParseResult parsed, string stateDirectory) =>
-        !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory) ? null
+        !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory)
+            ? null
             : $"{stateDirectory} contains no node of a cluster, and swarmd must not create a new cluster (--no-new-cluster). "
                 + "To join a cluster, also after the loss of this directory, set --join-addr and --join-token. "
                 + "To create a new cluster, run 'swarmd init' once with the same options.";
@@ -145,7 +163,8 @@ internal static class ClusterFlags
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"--election-tick {electionTick} must be greater than --heartbeat-tick {heartbeatTick} and at most {MaxElectionTick}. "
-                + "--heartbeat-tick must be at least 1. Best, --election-tick is ten times --heartbeat-tick.");
+                    + "--heartbeat-tick must be at least 1. Best, --election-tick is ten times --heartbeat-tick."
+            );
         }
 
         var options = new ManagerConsensusOptions();

@@ -17,7 +17,8 @@ internal static class CommandLineProblems
     {
         OptionResult[] repeated =
         [
-            .. parsed.CommandResult.Children.OfType<OptionResult>()
+            .. parsed
+                .CommandResult.Children.OfType<OptionResult>()
                 .Where(static o => o.IdentifierTokenCount > 1 && o.Option.Arity.MaximumNumberOfValues <= 1),
         ];
         if (repeated.Length > 0)

@@ -19,7 +19,8 @@ internal static class Creation
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{stateDirectory} already contains a node of a cluster, so nothing was changed. Start the node without 'init'.");
+                $"{stateDirectory} already contains a node of a cluster, so nothing was changed. Start the node without 'init'."
+            );
         }
 
         if (ClusterFlags.HasClusterToJoin(parsed))
@@ -27,7 +28,8 @@ internal static class Creation
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 "the options contain a cluster to join (--join-addr, --join-token), so no new cluster was created. "
-                    + "To join, start the node without 'init'. To create another cluster, remove these options.");
+                    + "To join, start the node without 'init'. To create another cluster, remove these options."
+            );
         }
     }
 
@@ -46,7 +48,8 @@ internal static class Creation
             Other nodes join with --join-addr {address} and --join-token:
               Worker: {tokens.Worker}
               Manager: {tokens.Manager}
-            """);
+            """
+        );
         if (await node.Client.Clusters.GetUnlockKeyAsync(stop) is { } key)
         {
             Console.WriteLine($"The managers are locked. Each start needs this unlock key: {key.Text}");

@@ -12,10 +12,11 @@ internal static class Departure
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Gets the option that also removes a node which the other managers cannot demote.</summary>
-    public static Option<bool> Force { get; } = new("--force", "-f")
-    {
-        Description = "Leave even if this is the last manager or a majority is lost. Without its last manager, the cluster ends",
-    };
+    public static Option<bool> Force { get; } =
+        new("--force", "-f")
+        {
+            Description = "Leave even if this is the last manager or a majority is lost. Without its last manager, the cluster ends",
+        };
 
     /// <summary>Checks whether a directory contains the state of a node.</summary>
     /// <param name="stateDirectory">The directory.</param>
@@ -25,7 +26,9 @@ internal static class Departure
         if (!HasNode(stateDirectory))
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"{stateDirectory} contains no node of a cluster, so nothing was changed. Check --state-dir.");
+                SwarmErrorCode.FailedPrecondition,
+                $"{stateDirectory} contains no node of a cluster, so nothing was changed. Check --state-dir."
+            );
         }
     }
 
@@ -36,8 +39,10 @@ internal static class Departure
         // After a node has left its cluster, the directory still exists, but without these files.
         string certificates = Path.Combine(stateDirectory, "certificates");
         return Directory.Exists(certificates)
-            && (File.Exists(Path.Combine(certificates, CertificateDirectory.KeyFile))
-                || Directory.EnumerateFiles(certificates, CertificateDirectory.CertificateFile + "*").Any());
+            && (
+                File.Exists(Path.Combine(certificates, CertificateDirectory.KeyFile))
+                || Directory.EnumerateFiles(certificates, CertificateDirectory.CertificateFile + "*").Any()
+            );
     }
 
     /// <summary>Leaves the cluster. This takes at most 2 minutes.</summary>
@@ -50,7 +55,9 @@ internal static class Departure
         if (!force && node.Status is { State: SwarmNodeState.Locked or SwarmNodeState.Failed } status)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"{status.StateReason.TrimEnd('.')}. To leave the cluster without a start, add --force.");
+                SwarmErrorCode.FailedPrecondition,
+                $"{status.StateReason.TrimEnd('.')}. To leave the cluster without a start, add --force."
+            );
         }
 
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -61,16 +68,22 @@ internal static class Departure
         }
         catch (SwarmException e) when (!force && e.Code == SwarmErrorCode.FailedPrecondition)
         {
-            throw new SwarmException(e.Code, $"{e.Message.TrimEnd('.')}. To leave anyway, add --force. Without its last manager, the cluster ends.", e);
+            throw new SwarmException(
+                e.Code,
+                $"{e.Message.TrimEnd('.')}. To leave anyway, add --force. Without its last manager, the cluster ends.",
+                e
+            );
         }
         catch (OperationCanceledException)
         {
             string why = stop.IsCancellationRequested
-                ? "interrupted" : $"the other managers did not demote this node within {Timeout.TotalMinutes:0} minutes";
+                ? "interrupted"
+                : $"the other managers did not demote this node within {Timeout.TotalMinutes:0} minutes";
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
                 $"{why}: this node is still in the cluster. The other managers may still demote it when enough of them are reachable. "
-                + "Check with 'swarmctl node ls' on another manager, then run 'swarmd leave' again. To leave now, add --force.");
+                    + "Check with 'swarmctl node ls' on another manager, then run 'swarmd leave' again. To leave now, add --force."
+            );
         }
     }
 }

@@ -25,7 +25,9 @@ internal static class EngineHint
     /// <summary>Gets the address of the engine if the command line contains none. Null if DOCKER_HOST is not an address.</summary>
     internal static Uri? GetDefaultAddress()
     {
-        string host = Environment.GetEnvironmentVariable("DOCKER_HOST") is { Length: > 0 } named ? named : DockerExecutorOptions.DefaultEndpoint;
+        string host = Environment.GetEnvironmentVariable("DOCKER_HOST") is { Length: > 0 } named
+            ? named
+            : DockerExecutorOptions.DefaultEndpoint;
         return Uri.TryCreate(host, UriKind.Absolute, out Uri? address) ? address : null;
     }
 

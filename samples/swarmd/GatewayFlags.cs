@@ -15,12 +15,14 @@ internal static class GatewayFlags
 
     private static readonly Option<string?> Http = new("--gateway-http")
     {
-        Description = "Address of the gateway for HTTP, as IP:PORT. Default: port 80 of all addresses", HelpName = "address",
+        Description = "Address of the gateway for HTTP, as IP:PORT. Default: port 80 of all addresses",
+        HelpName = "address",
     };
 
     private static readonly Option<string?> Https = new("--gateway-https")
     {
-        Description = "Address of the gateway for HTTPS, as IP:PORT. Default: port 443 of all addresses", HelpName = "address",
+        Description = "Address of the gateway for HTTPS, as IP:PORT. Default: port 443 of all addresses",
+        HelpName = "address",
     };
 
     /// <summary>Gets all options.</summary>
@@ -37,7 +39,8 @@ internal static class GatewayFlags
         }
     }
 
-    private static IPEndPoint? Read(ParseResult parsed, Option<string?> option) => parsed.GetValue(option) is not { } text ? null
+    private static IPEndPoint? Read(ParseResult parsed, Option<string?> option) =>
+        parsed.GetValue(option) is not { } text ? null
         : !parsed.GetValue(Gateway) ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{option.Name} needs --gateway.")
         : IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0 ? address
         : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{option.Name} '{text}' must be IP:PORT, for example 0.0.0.0:8080");

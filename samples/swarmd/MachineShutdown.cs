@@ -13,11 +13,15 @@ internal static class MachineShutdown
     /// <summary>Stops the tasks with the node if the machine is shutting down, although they usually continue.</summary>
     /// <param name="services">The services of the host.</param>
     public static void StopTasks(IServiceCollection services) =>
-        services.AddOptions<SwarmNodeOptions>().Configure<IHostApplicationLifetime>(static (node, lifetime) =>
-        {
-            // The host stops the node only after this callback.
-            lifetime.ApplicationStopping.Register(() => node.StopTasksOnShutdown |= IsInProgress());
-        });
+        services
+            .AddOptions<SwarmNodeOptions>()
+            .Configure<IHostApplicationLifetime>(
+                static (node, lifetime) =>
+                {
+                    // The host stops the node only after this callback.
+                    lifetime.ApplicationStopping.Register(() => node.StopTasksOnShutdown |= IsInProgress());
+                }
+            );
 
     // Returns false if there is no systemd, for example in a container.
     private static bool IsInProgress()

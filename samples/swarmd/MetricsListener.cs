@@ -45,30 +45,40 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     {
         WebApplicationBuilder builder = WebListener.CreateBuilder();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(address));
-        builder.Services.AddOpenTelemetry().WithMetrics(static metrics =>
-        {
-            metrics
-                .AddMeter(SwarmTelemetry.Meters)
-                .AddMeter(SwarmTelemetry.SwarmKit, "Microsoft.AspNetCore.Hosting", "Microsoft.AspNetCore.Server.Kestrel", "System.Runtime")
-                .AddPrometheusExporter();
-            foreach (IGrouping<string, string> aliases in Aliases.GroupBy(static a => a.Ours, static a => a.SwarmKits))
+        builder
+            .Services.AddOpenTelemetry()
+            .WithMetrics(static metrics =>
             {
-                // With a view, a metric no longer has its own name. The first view keeps it.
-                metrics.AddView(aliases.Key, new MetricStreamConfiguration());
-                foreach (string alias in aliases)
+                metrics
+                    .AddMeter(SwarmTelemetry.Meters)
+                    .AddMeter(
+                        SwarmTelemetry.SwarmKit,
+                        "Microsoft.AspNetCore.Hosting",
+                        "Microsoft.AspNetCore.Server.Kestrel",
+                        "System.Runtime"
+                    )
+                    .AddPrometheusExporter();
+                foreach (IGrouping<string, string> aliases in Aliases.GroupBy(static a => a.Ours, static a => a.SwarmKits))
                 {
-                    metrics.AddView(aliases.Key, new MetricStreamConfiguration { Name = alias, TagKeys = [] });
+                    // With a view, a metric no longer has its own name. The first view keeps it.
+                    metrics.AddView(aliases.Key, new MetricStreamConfiguration());
+                    foreach (string alias in aliases)
+                    {
+                        metrics.AddView(aliases.Key, new MetricStreamConfiguration { Name = alias, TagKeys = [] });
+                    }
                 }
-            }
-        });
+            });
         WebApplication app = builder.Build();
-        app.Use((context, next) => context.Request.Path.Value switch
-        {
-            _ when SiteCheck.IsFromOtherPage(context) => RejectPageAsync(context),
-            "/healthz" => context.Response.WriteAsync("ok\n"),
-            "/readyz" => ReportReadinessAsync(context, health),
-            _ => next(context),
-        });
+        app.Use(
+            (context, next) =>
+                context.Request.Path.Value switch
+                {
+                    _ when SiteCheck.IsFromOtherPage(context) => RejectPageAsync(context),
+                    "/healthz" => context.Response.WriteAsync("ok\n"),
+                    "/readyz" => ReportReadinessAsync(context, health),
+                    _ => next(context),
+                }
+        );
         app.UseOpenTelemetryPrometheusScrapingEndpoint();
         return app;
     }
@@ -83,7 +93,8 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     private static async Task ReportReadinessAsync(HttpContext context, HealthCheckService health)
     {
         HealthReport report = await health.CheckHealthAsync(context.RequestAborted);
-        context.Response.StatusCode = report.Status == HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
+        context.Response.StatusCode =
+            report.Status == HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
         string descriptions = string.Join('\n', report.Entries.Values.Select(static e => e.Description));
         await context.Response.WriteAsync($"{report.Status.ToString().ToLowerInvariant()}: {descriptions}\n");
     }

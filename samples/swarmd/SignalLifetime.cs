@@ -13,10 +13,10 @@ internal sealed class SignalLifetime(IHostApplicationLifetime lifetime) : IHostL
         foreach (PosixSignal signal in (PosixSignal[])[PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGQUIT])
         {
             _signals.Add(PosixSignalRegistration.Create(signal, context =>
-            {
-                context.Cancel = true;
-                lifetime.StopApplication();
-            }));
+                {
+                    context.Cancel = true;
+                    lifetime.StopApplication();
+                }));
         }
 
         return Task.CompletedTask;

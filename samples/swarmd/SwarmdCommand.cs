@@ -25,24 +25,51 @@ internal static partial class SwarmdCommand
     // EX_CONFIG of sysexits.h. The service of the Debian package does not start the node again after it.
     private const int ExitForConfiguration = 78;
 
-    private static readonly Option<string> StateDir = Text("--state-dir", "Directory for the node's certificate and tasks", "/var/lib/swarmd", "-d");
+    private static readonly Option<string> StateDir = Text(
+        "--state-dir",
+        "Directory for the node's certificate and tasks",
+        "/var/lib/swarmd",
+        "-d"
+    );
     private static readonly Option<string> Hostname = Text("--hostname", "Name of this node. Default: the name of the machine", "");
-    private static readonly Option<string> ListenRemote = Text("--listen-remote-api", "Address on which a manager listens for other nodes", "0.0.0.0:4242");
-    private static readonly Option<string> ListenControl = Text("--listen-control-api",
-        "Unix socket on which a manager listens for swarmctl", "/var/run/swarmd.sock");
-    private static readonly Option<string> Advertise = Text("--advertise-remote-api",
-        "Address that other nodes use to connect to this manager. Default: the listen address", "");
-    private static readonly Option<string> ListenMetrics = Text("--listen-metrics",
-        "Address for metrics in the text format of Prometheus, for example 127.0.0.1:9323. Default: no metrics", "");
-    private static readonly Option<string> SendTraces = Text("--send-traces",
-        "Address of an OpenTelemetry collector that receives the traces of this node, for example http://127.0.0.1:4318. Default: no traces", "");
+    private static readonly Option<string> ListenRemote = Text(
+        "--listen-remote-api",
+        "Address on which a manager listens for other nodes",
+        "0.0.0.0:4242"
+    );
+    private static readonly Option<string> ListenControl = Text(
+        "--listen-control-api",
+        "Unix socket on which a manager listens for swarmctl",
+        "/var/run/swarmd.sock"
+    );
+    private static readonly Option<string> Advertise = Text(
+        "--advertise-remote-api",
+        "Address that other nodes use to connect to this manager. Default: the listen address",
+        ""
+    );
+    private static readonly Option<string> ListenMetrics = Text(
+        "--listen-metrics",
+        "Address for metrics in the text format of Prometheus, for example 127.0.0.1:9323. Default: no metrics",
+        ""
+    );
+    private static readonly Option<string> SendTraces = Text(
+        "--send-traces",
+        "Address of an OpenTelemetry collector that receives the traces of this node, for example http://127.0.0.1:4318. Default: no traces",
+        ""
+    );
     private static readonly Option<string> LogLevelName = Text("--log-level", "debug, info, warn or error", "info", "-l");
 
-    private static readonly Option<string> EngineAddr = Text("--engine-addr",
-        "Address of the Docker Engine. Default: DOCKER_HOST or the usual socket", "");
+    private static readonly Option<string> EngineAddr = Text(
+        "--engine-addr",
+        "Address of the Docker Engine. Default: DOCKER_HOST or the usual socket",
+        ""
+    );
 
-    private static readonly Option<string> DataPathAddr = Text("--data-path-addr",
-        "Address or network interface of this node for traffic between tasks. Default: the address for the managers", "");
+    private static readonly Option<string> DataPathAddr = Text(
+        "--data-path-addr",
+        "Address or network interface of this node for traffic between tasks. Default: the address for the managers",
+        ""
+    );
 
     private static readonly Option<string[]> Executors = new("--executor")
     {
@@ -52,30 +79,40 @@ internal static partial class SwarmdCommand
 
     private static readonly Option<bool> KeepTasks = new("--keep-tasks")
     {
-        Description = "Leave the tasks running when this node stops. The next start continues them. Use this to upgrade or restart the node",
+        Description =
+            "Leave the tasks running when this node stops. The next start continues them. Use this to upgrade or restart the node",
     };
 
-    private static readonly Option<string> ProcessUser = Text("--process-user",
-        "User of processes whose service sets no user, optionally with a group: USER:GROUP. Default: an own user for each service, if swarmd runs as root", "");
+    private static readonly Option<string> ProcessUser = Text(
+        "--process-user",
+        "User of processes whose service sets no user, optionally with a group: USER:GROUP. Default: an own user for each service, if swarmd runs as root",
+        ""
+    );
 
-    private static readonly Option<string> Networks = Text("--networks",
-        "Let tasks join networks, and publish ports of services on this machine: on or off. Default: on if swarmd runs as root on Linux", "");
+    private static readonly Option<string> Networks = Text(
+        "--networks",
+        "Let tasks join networks, and publish ports of services on this machine: on or off. Default: on if swarmd runs as root on Linux",
+        ""
+    );
 
     private static readonly Option<bool> DockerGossip = new("--docker-gossip")
     {
-        Description = "Experimental: let tasks of this node share networks with Docker Engines that are workers. Uses port 7946. Set it on all nodes",
+        Description =
+            "Experimental: let tasks of this node share networks with Docker Engines that are workers. Uses port 7946. Set it on all nodes",
     };
 
     private static readonly Option<string[]> VolumePlugins = new("--volume-plugin")
     {
-        Description = "Storage plugin (CSI) for cluster volumes: NAME=SOCKET. Can be repeated. Set it on all managers, and on workers with volumes",
+        Description =
+            "Storage plugin (CSI) for cluster volumes: NAME=SOCKET. Can be repeated. Set it on all managers, and on workers with volumes",
         HelpName = "plugin",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<string[]> GenericResources = new("--generic-node-resources")
     {
-        Description = "Devices and other resources that tasks can reserve: KIND=NAME or KIND=COUNT, such as fuse=/dev/fuse,license=3. "
+        Description =
+            "Devices and other resources that tasks can reserve: KIND=NAME or KIND=COUNT, such as fuse=/dev/fuse,license=3. "
             + "Containers get the device files that they reserve. Can be repeated",
         HelpName = "resources",
         AllowMultipleArgumentsPerToken = false,
@@ -86,7 +123,10 @@ internal static partial class SwarmdCommand
         Description = "Reject requests to run programs in the tasks of this node, such as 'swarmctl task exec'",
     };
 
-    private static readonly Option<bool> Check = new("--check") { Description = "Check the options and exit. A running node is not affected" };
+    private static readonly Option<bool> Check = new("--check")
+    {
+        Description = "Check the options and exit. A running node is not affected",
+    };
 
     // Options of SwarmKit's swarmd that are not supported yet. They are rejected with an explanation.
     private static readonly Dictionary<string, string> Unsupported = new(StringComparer.Ordinal)
@@ -112,9 +152,32 @@ internal static partial class SwarmdCommand
         var version = new Option<bool>("--version", "-v") { Description = "Print the version and exit" };
         Option[] options =
         [
-            StateDir, Hostname, .. ClusterFlags.All, .. UnlockKeyFlags.All, ListenRemote, ListenControl, Advertise, ListenMetrics, SendTraces,
-            LogLevelName, EngineAddr, Executors, KeepTasks, ProcessUser, Networks, DataPathAddr, DockerGossip, VolumePlugins, GenericResources,
-            NoExec, .. DockerApiFlags.All, .. StandaloneFlags.All, .. DashboardFlags.All, .. GatewayFlags.All, Check, version,
+            StateDir,
+            Hostname,
+            .. ClusterFlags.All,
+            .. UnlockKeyFlags.All,
+            ListenRemote,
+            ListenControl,
+            Advertise,
+            ListenMetrics,
+            SendTraces,
+            LogLevelName,
+            EngineAddr,
+            Executors,
+            KeepTasks,
+            ProcessUser,
+            Networks,
+            DataPathAddr,
+            DockerGossip,
+            VolumePlugins,
+            GenericResources,
+            NoExec,
+            .. DockerApiFlags.All,
+            .. StandaloneFlags.All,
+            .. DashboardFlags.All,
+            .. GatewayFlags.All,
+            Check,
+            version,
         ];
         foreach (Option option in options)
         {
@@ -136,7 +199,10 @@ internal static partial class SwarmdCommand
     // If the first start of a node created the cluster, the loss of its state directory would lead to a second cluster.
     private static Command Init(IEnumerable<Option> options)
     {
-        var init = new Command("init", "Create a cluster with this node as its first manager, and exit. Use the same options as for the node");
+        var init = new Command(
+            "init",
+            "Create a cluster with this node as its first manager, and exit. Use the same options as for the node"
+        );
         foreach (Option option in options)
         {
             init.Options.Add(option);
@@ -149,7 +215,10 @@ internal static partial class SwarmdCommand
     // A running node locks its state directory. So the node must be stopped first. This command starts it again to leave the cluster.
     private static Command Leave(IEnumerable<Option> options)
     {
-        var leave = new Command("leave", "Permanently remove this node from its cluster. Stop the node first, then use the same options as for the node");
+        var leave = new Command(
+            "leave",
+            "Permanently remove this node from its cluster. Stop the node first, then use the same options as for the node"
+        );
         foreach (Option option in options.Append(Departure.Force))
         {
             leave.Options.Add(option);
@@ -244,16 +313,18 @@ internal static partial class SwarmdCommand
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "--idle excludes --join-addr and --join-token. Remove --idle, or run 'docker swarm join' later.");
+                "--idle excludes --join-addr and --join-token. Remove --idle, or run 'docker swarm join' later."
+            );
         }
 
         // The log of a node that only creates or leaves its cluster describes its parts. Only the result matters, unless the user wants to see more.
         bool isQuiet = isShort && parsed.GetResult(LogLevelName) is not { Implicit: false };
         HostApplicationBuilder host = ProgramHost.Create(isQuiet ? LogLevel.None : Level(parsed.GetValue(LogLevelName)!));
         string place = parsed.GetValue(StateDir)!;
-        string stateDirectory = place.Length > 0
-            ? Path.GetFullPath(place)
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the state directory is missing. Set it with --state-dir DIR.");
+        string stateDirectory =
+            place.Length > 0
+                ? Path.GetFullPath(place)
+                : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the state directory is missing. Set it with --state-dir DIR.");
         host.Services.AddSingleton(ClusterFlags.ReadConsensus(parsed));
         if (!isShort && parsed.GetValue(ListenMetrics) is { Length: > 0 } metrics)
         {
@@ -261,7 +332,10 @@ internal static partial class SwarmdCommand
             IPEndPoint address = MetricsAddress(metrics);
             host.Services.AddHealthChecks().AddSwarmNode();
             host.Services.AddHostedService(s => new MetricsListener(
-                address, s.GetRequiredService<HealthCheckService>(), s.GetRequiredService<ILogger<MetricsListener>>()));
+                address,
+                s.GetRequiredService<HealthCheckService>(),
+                s.GetRequiredService<ILogger<MetricsListener>>()
+            ));
         }
 
         if (!isShort && parsed.GetValue(SendTraces) is { Length: > 0 } collector)
@@ -335,10 +409,16 @@ internal static partial class SwarmdCommand
             host.Services.AddHostedService(s => new DockerApiListener(
                 api,
                 s.GetRequiredService<ILoggerFactory>(),
-                services => services.AddSingleton(s.GetRequiredService<SwarmNode>()).AddDockerEngineApi(
-                    options => options.ManagerListenAddress = parsed.GetResult(ListenRemote) is { Implicit: false }
-                        ? parsed.GetValue(ListenRemote)! : ""),
-                static app => app.MapDockerEngineApi()));
+                services =>
+                    services
+                        .AddSingleton(s.GetRequiredService<SwarmNode>())
+                        .AddDockerEngineApi(options =>
+                            options.ManagerListenAddress = parsed.GetResult(ListenRemote) is { Implicit: false }
+                                ? parsed.GetValue(ListenRemote)!
+                                : ""
+                        ),
+                static app => app.MapDockerEngineApi()
+            ));
         }
 
         if (!isShort && DashboardFlags.Read(parsed) is { } dashboard)
@@ -380,8 +460,14 @@ internal static partial class SwarmdCommand
         {
             await Departure.LeaveAsync(built.Services.GetRequiredService<SwarmNode>(), parsed.GetValue(Departure.Force), stop);
             await built.StopAsync(stop);
-            Console.WriteLine("This node has left its cluster." + (ClusterFlags.HasClusterToJoin(parsed)
-                ? " Its next start joins again. To prevent this, remove --join-addr and --join-token from its options." : ""));
+            Console.WriteLine(
+                "This node has left its cluster."
+                    + (
+                        ClusterFlags.HasClusterToJoin(parsed)
+                            ? " Its next start joins again. To prevent this, remove --join-addr and --join-token from its options."
+                            : ""
+                    )
+            );
             return;
         }
 
@@ -400,13 +486,14 @@ internal static partial class SwarmdCommand
         await built.WaitForShutdownAsync(stop);
     }
 
-    private static bool HasNetworks(string text) => text switch
-    {
-        "on" => true,
-        "off" => false,
-        "" => OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess,
-        _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--networks '{text}' must be on or off"),
-    };
+    private static bool HasNetworks(string text) =>
+        text switch
+        {
+            "on" => true,
+            "off" => false,
+            "" => OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess,
+            _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--networks '{text}' must be on or off"),
+        };
 
     private static void CheckExecutors(string[] executors)
     {
@@ -422,23 +509,28 @@ internal static partial class SwarmdCommand
     private static Uri? EngineAddress(string text)
     {
         string uri = text.StartsWith('/') ? "unix://" + text : text;
-        return uri.Length == 0 ? null : Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "tcp" or "http"
-            ? address
+        return uri.Length == 0 ? null
+            : Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "tcp" or "http" ? address
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--engine-addr '{text}' must be unix:///path or tcp://HOST:PORT");
     }
 
-    private static IPEndPoint MetricsAddress(string text) => IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0
-        ? address
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--listen-metrics '{text}' must be IP:PORT, for example 127.0.0.1:9323");
+    private static IPEndPoint MetricsAddress(string text) =>
+        IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0
+            ? address
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"--listen-metrics '{text}' must be IP:PORT, for example 127.0.0.1:9323"
+            );
 
-    private static LogLevel Level(string name) => name.ToLowerInvariant() switch
-    {
-        "debug" => LogLevel.Debug,
-        "info" => LogLevel.Information,
-        "warn" or "warning" => LogLevel.Warning,
-        "error" or "fatal" or "panic" => LogLevel.Error,
-        _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"unknown log level '{name}'. Use debug, info, warn or error."),
-    };
+    private static LogLevel Level(string name) =>
+        name.ToLowerInvariant() switch
+        {
+            "debug" => LogLevel.Debug,
+            "info" => LogLevel.Information,
+            "warn" or "warning" => LogLevel.Warning,
+            "error" or "fatal" or "panic" => LogLevel.Error,
+            _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, $"unknown log level '{name}'. Use debug, info, warn or error."),
+        };
 
     private static Option<string> Text(string name, string description, string value, params string[] aliases) =>
         new(name, aliases) { Description = description, DefaultValueFactory = _ => value };

@@ -19,19 +19,24 @@ internal static class TraceExport
         if (!Uri.TryCreate(collector, UriKind.Absolute, out Uri? address) || address.Scheme is not ("http" or "https"))
         {
             throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"--send-traces '{collector}' must be an address such as http://127.0.0.1:4318");
+                SwarmErrorCode.InvalidArgument,
+                $"--send-traces '{collector}' must be an address such as http://127.0.0.1:4318"
+            );
         }
 
-        services.AddOpenTelemetry()
+        services
+            .AddOpenTelemetry()
             .ConfigureResource(resource => resource.AddService("swarmd", serviceInstanceId: hostname))
-            .WithTracing(tracing => tracing
-                .AddSource(SwarmTelemetry.ActivitySources)
-                .AddOtlpExporter(exporter =>
-                {
-                    exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
+            .WithTracing(tracing =>
+                tracing
+                    .AddSource(SwarmTelemetry.ActivitySources)
+                    .AddOtlpExporter(exporter =>
+                    {
+                        exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
 
-                    // A collector behind a proxy can have a path of its own.
-                    exporter.Endpoint = new Uri(address.GetLeftPart(UriPartial.Path).TrimEnd('/') + "/v1/traces");
-                }));
+                        // A collector behind a proxy can have a path of its own.
+                        exporter.Endpoint = new Uri(address.GetLeftPart(UriPartial.Path).TrimEnd('/') + "/v1/traces");
+                    })
+            );
     }
 }

@@ -10,13 +10,15 @@ internal static class UnlockKeyFlags
 {
     private static readonly Option<string> Key = new("--unlock-key")
     {
-        Description = "Unlock key of a locked manager (SWMKEY-1-…). To show it, run 'swarmctl cluster unlock-key default' on another manager",
+        Description =
+            "Unlock key of a locked manager (SWMKEY-1-…). To show it, run 'swarmctl cluster unlock-key default' on another manager",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> KeyFile = new("--unlock-key-file")
     {
-        Description = "File with the unlock key, for a manager that starts without a user. Put it in memory, for example in /run. "
+        Description =
+            "File with the unlock key, for a manager that starts without a user. Put it in memory, for example in /run. "
             + "A missing file is ignored",
         DefaultValueFactory = static _ => "",
     };
@@ -46,7 +48,10 @@ internal static class UnlockKeyFlags
         {
             string problem = Directory.Exists(path) ? "it is a directory" : e.Message.TrimEnd('.');
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"--unlock-key-file '{path}' must be a readable file: {problem}.", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"--unlock-key-file '{path}' must be a readable file: {problem}.",
+                e
+            );
         }
     }
 
@@ -62,13 +67,15 @@ internal static class UnlockKeyFlags
         {
             await start();
         }
-        catch (SwarmException e) when (e.InnerException is ManagerLockedException { IsKeyWrong: false } && path.Length > 0 && !Path.Exists(path))
+        catch (SwarmException e)
+            when (e.InnerException is ManagerLockedException { IsKeyWrong: false } && path.Length > 0 && !Path.Exists(path))
         {
             throw new SwarmException(
                 e.Code,
                 $"this manager is locked, and {path} does not exist. Write the unlock key to this file, and start the manager again. "
-                + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager",
-                e);
+                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager",
+                e
+            );
         }
     }
 }

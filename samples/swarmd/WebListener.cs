@@ -33,7 +33,10 @@ internal abstract class WebListener : IHostedLifecycleService
         catch (Exception e) when (e is IOException or SocketException)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"cannot serve {what}: {e.Message.TrimEnd('.')}. Set another address with {option}.", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"cannot serve {what}: {e.Message.TrimEnd('.')}. Set another address with {option}.",
+                e
+            );
         }
     }
 

@@ -15,30 +15,22 @@ public interface IAgentObserver
     /// <summary>The agent opened a session with a manager.</summary>
     /// <param name="sessionId">The id of the session.</param>
     /// <param name="manager">The address of the manager.</param>
-    void OnSessionOpened(string sessionId, string manager)
-    {
-    }
+    void OnSessionOpened(string sessionId, string manager) { }
 
     /// <summary>The session failed, or the agent could not open one. The agent tries again automatically.</summary>
     /// <param name="code">The kind of error.</param>
     /// <param name="reason">The error text, in one line.</param>
-    void OnSessionLost(SwarmErrorCode code, string reason)
-    {
-    }
+    void OnSessionLost(SwarmErrorCode code, string reason) { }
 
     /// <summary>
     /// The manager sent a changed node object. It contains the role, the certificate status, the availability and the labels.
     /// </summary>
     /// <param name="node">The node.</param>
-    void OnNodeChanged(Node node)
-    {
-    }
+    void OnNodeChanged(Node node) { }
 
     /// <summary>The manager sent a changed list of managers. The agent already uses the new list.</summary>
     /// <param name="managers">The managers with their weights.</param>
-    void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
-    {
-    }
+    void OnManagersChanged(IReadOnlyList<WeightedPeer> managers) { }
 
     /// <summary>
     /// An executor described its part of the node, or failed to do so. Called only if the problem differs from the previous one.
@@ -46,19 +38,13 @@ public interface IAgentObserver
     /// <param name="executor">The runtime name of the executor.</param>
     /// <param name="problem">The reason for the failure, in one line, for example that the engine does not respond. Empty if there was no
     /// failure.</param>
-    void OnExecutorDescribed(string executor, string problem)
-    {
-    }
+    void OnExecutorDescribed(string executor, string problem) { }
 
     /// <summary>The manager sent changed root certificates of the cluster.</summary>
     /// <param name="rootCaPem">One or more certificates in PEM format.</param>
-    void OnRootCaChanged(ByteString rootCaPem)
-    {
-    }
+    void OnRootCaChanged(ByteString rootCaPem) { }
 
     /// <summary>The manager sent changed keys for gossip and network encryption. The executors already have them.</summary>
     /// <param name="keys">The keys.</param>
-    void OnNetworkKeysChanged(IReadOnlyList<EncryptionKey> keys)
-    {
-    }
+    void OnNetworkKeysChanged(IReadOnlyList<EncryptionKey> keys) { }
 }

@@ -18,7 +18,8 @@ internal sealed class StreamRetry(TimeProvider time, TimeSpan first)
     /// <summary>Gets the delay until the next attempt.</summary>
     /// <param name="error">The reason why the stream ended, or null.</param>
     public TimeSpan Next(Exception? error) =>
-        error is RpcException e && !RpcErrors.IsTransportError(e)
+        error is RpcException e
+        && !RpcErrors.IsTransportError(e)
         && RpcErrors.ToSwarmException(e).Code is SwarmErrorCode.NotLeader or SwarmErrorCode.Unavailable
             ? _afterElection.Next()
             : _afterFailure.Next();

@@ -76,7 +76,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         IMailboxFactory mailboxes,
         SeededRandom random,
         IAgentObserver? observer = null,
-        ILogger? logger = null)
+        ILogger? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(executors);
@@ -145,7 +146,8 @@ public sealed class SwarmAgent : IAsyncDisposable
             new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token),
             new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
             _mailbox,
-            _logger);
+            _logger
+        );
         var machine = new SessionMachine(options, managers, random);
         _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
         _tasks.StatusSaved += _reporter.Set;
@@ -170,16 +172,17 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// <returns>Completes when the stored tasks continue.</returns>
     /// <exception cref="SwarmException">The state store cannot be read. The agent is not started.</exception>
     /// <exception cref="InvalidOperationException">The agent was already started or stopped.</exception>
-    public Task StartAsync(CancellationToken cancellationToken = default) => _mailbox.RunAsync(() =>
-    {
-        if (_started is not null || _stopped is not null)
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        _mailbox.RunAsync(() =>
         {
-            throw new InvalidOperationException("an agent can be started only once. Create a new agent to start again.");
-        }
+            if (_started is not null || _stopped is not null)
+            {
+                throw new InvalidOperationException("an agent can be started only once. Create a new agent to start again.");
+            }
 
-        _started = StartInMailboxAsync(cancellationToken);
-        return _started;
-    });
+            _started = StartInMailboxAsync(cancellationToken);
+            return _started;
+        });
 
     /// <summary>
     /// Stops the agent. With <paramref name="drain"/>, the agent first announces the shutdown to the manager, so that the manager can start
@@ -194,13 +197,14 @@ public sealed class SwarmAgent : IAsyncDisposable
     public Task StopAsync(bool drain) => _mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(drain));
 
     /// <summary>Connects again and keeps the same session. Call this method after the node's certificate was renewed.</summary>
-    internal void ReopenSession() => _mailbox.Post(() =>
-    {
-        if (_started is { IsCompletedSuccessfully: true } && _stopped is null)
+    internal void ReopenSession() =>
+        _mailbox.Post(() =>
         {
-            _session.Reopen();
-        }
-    });
+            if (_started is { IsCompletedSuccessfully: true } && _stopped is null)
+            {
+                _session.Reopen();
+            }
+        });
 
     /// <summary>
     /// Adds managers that the agent can try. Call this method if the known managers are lost and others were found. An agent without a
@@ -230,9 +234,11 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// <remarks>
     /// The first session starts after the time limit for the networks. So a node with networks that respond in time reports no problem.
     /// </remarks>
-    public string Problem => _writer.Problem is { Length: > 0 } problem ? problem
+    public string Problem =>
+        _writer.Problem is { Length: > 0 } problem ? problem
         : _tasks.Problem is { Length: > 0 } missing ? missing
-        : _networks.IsReady ? _networks.Problem : "the networks of the node have not yet removed the connections of old tasks";
+        : _networks.IsReady ? _networks.Problem
+        : "the networks of the node have not yet removed the connections of old tasks";
 
     /// <summary>Gets all tasks of the node with their last observed status.</summary>
     /// <returns>The tasks, ordered by id. Do not change them.</returns>
@@ -304,8 +310,9 @@ public sealed class SwarmAgent : IAsyncDisposable
         if (message.Type == AssignmentsMessage.Types.Type.Complete && !_stopping.IsCancellationRequested)
         {
             // The agent itself ends the tasks that it knows and the managers do not.
-            _reconciled ??= ReconcileAsync(
-                [.. _tasks.Snapshot().Select(static task => task.Task.Id).Union(AssignmentsMachine.GetTaskIds(message))]);
+            _reconciled ??= ReconcileAsync([
+                .. _tasks.Snapshot().Select(static task => task.Task.Id).Union(AssignmentsMachine.GetTaskIds(message)),
+            ]);
             await _reconciled;
         }
     }
@@ -380,12 +387,17 @@ public sealed class SwarmAgent : IAsyncDisposable
         public Task<bool> FollowSubscriptionsAsync(SessionConnection connection) => agent._logs.FollowAsync(connection);
 
         // A session that ends for another reason can be opened again.
-        private static SwarmErrorCode CodeOf(StatusCode status) => status switch
-        {
-            StatusCode.OK => SwarmErrorCode.Aborted,
-            StatusCode.Cancelled or StatusCode.Unknown or StatusCode.AlreadyExists or StatusCode.OutOfRange or > StatusCode.Unauthenticated
+        private static SwarmErrorCode CodeOf(StatusCode status) =>
+            status switch
+            {
+                StatusCode.OK => SwarmErrorCode.Aborted,
+                StatusCode.Cancelled
+                or StatusCode.Unknown
+                or StatusCode.AlreadyExists
+                or StatusCode.OutOfRange
+                or > StatusCode.Unauthenticated
                 or StatusCode.DataLoss => SwarmErrorCode.Unavailable,
-            _ => RpcErrors.ToErrorCode(status),
-        };
+                _ => RpcErrors.ToErrorCode(status),
+            };
     }
 }

@@ -147,7 +147,8 @@ public sealed class SwarmAgentOptions
         Require(
             VolumePlugins is null || Path.IsPathRooted(VolumeDirectory),
             nameof(VolumeDirectory),
-            $"must be an absolute path if there are {nameof(VolumePlugins)}");
+            $"must be an absolute path if there are {nameof(VolumePlugins)}"
+        );
         Require(MaxExecutorThreads is >= 1 and <= 256, nameof(MaxExecutorThreads), "must be 1 to 256");
         Require(MaxLogSubscriptions >= 1, nameof(MaxLogSubscriptions), "must be at least 1");
         Require(MaxBufferedLogLines >= 1, nameof(MaxBufferedLogLines), "must be at least 1");

@@ -49,7 +49,11 @@ internal static class MessageCopies
             .Append("    /// sub-messages with this message. You can set fields of the copy, but do not modify\n")
             .Append("    /// its collections and sub-messages.</summary>\n")
             .Append("    /// <returns>The copy.</returns>\n")
-            .Append("    public ").Append(self).Append(" ShallowCopy() => (").Append(self).Append(")MemberwiseClone();\n\n");
+            .Append("    public ")
+            .Append(self)
+            .Append(" ShallowCopy() => (")
+            .Append(self)
+            .Append(")MemberwiseClone();\n\n");
 
         List<(int Number, IPropertySymbol Property)> fields = Fields(type);
         foreach ((int number, IPropertySymbol property) in fields)
@@ -74,9 +78,17 @@ internal static class MessageCopies
     {
         bool message = property.Type.AllInterfaces.Any(static i => i.Name == "IMessage");
         WriteDocs(text, property, message ? "The new value. Null means no value." : "The new value.");
-        text.Append("    public ").Append(self).Append(' ').Append(WithName(property)).Append('(').Append(Full(property.Type))
-            .Append(message ? "?" : "").Append(" value)\n    {\n        ")
-            .Append(self).Append(" copy = ShallowCopy();\n        copy.").Append(property.Name)
+        text.Append("    public ")
+            .Append(self)
+            .Append(' ')
+            .Append(WithName(property))
+            .Append('(')
+            .Append(Full(property.Type))
+            .Append(message ? "?" : "")
+            .Append(" value)\n    {\n        ")
+            .Append(self)
+            .Append(" copy = ShallowCopy();\n        copy.")
+            .Append(property.Name)
             .Append(message ? " = value!;\n        return copy;\n    }\n\n" : " = value;\n        return copy;\n    }\n\n");
     }
 
@@ -88,22 +100,39 @@ internal static class MessageCopies
             ? $"global::System.Collections.Generic.KeyValuePair<{Full(collection.TypeArguments[0])}, {Full(collection.TypeArguments[1])}>"
             : Full(collection.TypeArguments[0]);
         WriteDocs(text, property, "The new items. They are copied to a new collection.");
-        text.Append("    public ").Append(self).Append(' ').Append(WithName(property))
-            .Append("(global::System.Collections.Generic.IEnumerable<").Append(item).Append("> values)\n    {\n")
+        text.Append("    public ")
+            .Append(self)
+            .Append(' ')
+            .Append(WithName(property))
+            .Append("(global::System.Collections.Generic.IEnumerable<")
+            .Append(item)
+            .Append("> values)\n    {\n")
             .Append("        global::System.ArgumentNullException.ThrowIfNull(values);\n")
-            .Append("        var made = new ").Append(Full(collection)).Append("();\n")
-            .Append(map
-                ? "        foreach (var entry in values)\n        {\n            made[entry.Key] = entry.Value;\n        }\n\n"
-                : "        made.AddRange(values);\n")
-            .Append("        return new ").Append(self).Append("(this, ").Append(number.ToString(CultureInfo.InvariantCulture))
+            .Append("        var made = new ")
+            .Append(Full(collection))
+            .Append("();\n")
+            .Append(
+                map
+                    ? "        foreach (var entry in values)\n        {\n            made[entry.Key] = entry.Value;\n        }\n\n"
+                    : "        made.AddRange(values);\n"
+            )
+            .Append("        return new ")
+            .Append(self)
+            .Append("(this, ")
+            .Append(number.ToString(CultureInfo.InvariantCulture))
             .Append(", made);\n    }\n\n");
     }
 
     private static void WriteDocs(StringBuilder text, IPropertySymbol property, string value)
     {
-        text.Append("    /// <summary>Creates a shallow copy with another <see cref=\"").Append(property.Name).Append("\"/>.</summary>\n")
-            .Append("    /// <param name=\"value").Append(IsCollection(property) ? "s" : "").Append("\">")
-            .Append(value).Append("</param>\n")
+        text.Append("    /// <summary>Creates a shallow copy with another <see cref=\"")
+            .Append(property.Name)
+            .Append("\"/>.</summary>\n")
+            .Append("    /// <param name=\"value")
+            .Append(IsCollection(property) ? "s" : "")
+            .Append("\">")
+            .Append(value)
+            .Append("</param>\n")
             .Append("    /// <returns>The copy. This message does not change.</returns>\n");
         if (property.GetAttributes().Any(static a => a.AttributeClass?.Name == "ObsoleteAttribute"))
         {
@@ -115,7 +144,11 @@ internal static class MessageCopies
     /// Generates the constructor that replaces a collection. Only a constructor can set the readonly fields of collections.
     /// </summary>
     private static void WriteConstructor(
-        StringBuilder text, INamedTypeSymbol type, string self, List<(int Number, IPropertySymbol Property)> fields)
+        StringBuilder text,
+        INamedTypeSymbol type,
+        string self,
+        List<(int Number, IPropertySymbol Property)> fields
+    )
     {
         text.Append("    private ").Append(type.Name).Append('(').Append(self).Append(" source, int replaced, object collection)\n    {\n");
         foreach (IFieldSymbol field in type.GetMembers().OfType<IFieldSymbol>().Where(static f => !f.IsStatic && !f.IsConst))
@@ -124,8 +157,11 @@ internal static class MessageCopies
             if (field.IsReadOnly)
             {
                 int number = fields.Single(f => IsCollection(f.Property) && SameName(f.Property, field)).Number;
-                text.Append("replaced == ").Append(number.ToString(CultureInfo.InvariantCulture))
-                    .Append(" ? (").Append(Full(field.Type)).Append(")collection : ");
+                text.Append("replaced == ")
+                    .Append(number.ToString(CultureInfo.InvariantCulture))
+                    .Append(" ? (")
+                    .Append(Full(field.Type))
+                    .Append(")collection : ");
             }
 
             text.Append("source.").Append(field.Name).Append(";\n");
@@ -139,9 +175,11 @@ internal static class MessageCopies
         var fields = new List<(int, IPropertySymbol)>();
         foreach (IFieldSymbol constant in type.GetMembers().OfType<IFieldSymbol>())
         {
-            if (!constant.IsConst
+            if (
+                !constant.IsConst
                 || !constant.Name.EndsWith(NumberSuffix, StringComparison.Ordinal)
-                || constant.ConstantValue is not int number)
+                || constant.ConstantValue is not int number
+            )
             {
                 continue;
             }

@@ -22,10 +22,11 @@ public sealed class ShallowCopyGenerator : IIncrementalGenerator
             {
                 INamedTypeSymbol? type = found.SemanticModel.GetDeclaredSymbol((ClassDeclarationSyntax)found.Node, cancel);
                 return type is null ? default : (type.ToDisplayString().Replace('<', '_') + ".g.cs", MessageCopies.Write(type));
-            });
-        context.RegisterSourceOutput(
-            files.Where(static f => f.Hint is not null),
-            static (output, file) => output.AddSource(file.Hint, SourceText.From(file.Text, Encoding.UTF8)));
+            }
+        );
+        context.RegisterSourceOutput(files.Where(static f => f.Hint is not null), static (output, file) =>
+            output.AddSource(file.Hint, SourceText.From(file.Text, Encoding.UTF8))
+        );
     }
 
     /// <summary>
@@ -35,6 +36,9 @@ public sealed class ShallowCopyGenerator : IIncrementalGenerator
     private static bool IsMessage(SyntaxNode node) =>
         node is ClassDeclarationSyntax { BaseList: { } bases } declaration
         && declaration.Modifiers.Any(SyntaxKind.PartialKeyword)
-        && bases.Types.Any(static b => b.Type is QualifiedNameSyntax { Right: GenericNameSyntax { Identifier.ValueText: "IMessage" } }
-            or AliasQualifiedNameSyntax { Name: GenericNameSyntax { Identifier.ValueText: "IMessage" } });
+        && bases.Types.Any(static b =>
+            b.Type
+                is QualifiedNameSyntax { Right: GenericNameSyntax { Identifier.ValueText: "IMessage" } }
+                    or AliasQualifiedNameSyntax { Name: GenericNameSyntax { Identifier.ValueText: "IMessage" } }
+        );
 }

@@ -73,8 +73,16 @@ public sealed class BackupCheck : IDisposable
     public static int Count(StoreSnapshot slice)
     {
         ArgumentNullException.ThrowIfNull(slice);
-        return slice.Nodes.Count + slice.Services.Count + slice.Networks.Count + slice.Tasks.Count + slice.Clusters.Count
-            + slice.Secrets.Count + slice.Resources.Count + slice.Extensions.Count + slice.Configs.Count + slice.Volumes.Count;
+        return slice.Nodes.Count
+            + slice.Services.Count
+            + slice.Networks.Count
+            + slice.Tasks.Count
+            + slice.Clusters.Count
+            + slice.Secrets.Count
+            + slice.Resources.Count
+            + slice.Extensions.Count
+            + slice.Configs.Count
+            + slice.Volumes.Count;
     }
 
     private string? CheckObjects(ByteString objects, out StoreSnapshot? slice)

@@ -29,86 +29,111 @@ public static class MethodRoles
     private static FrozenDictionary<string, AllowedCallers> Build()
     {
         var table = new Dictionary<string, AllowedCallers>(StringComparer.Ordinal);
-        Add(table, Everyone, "/docker.swarmkit.v1.CA/",
-            "GetRootCACertificate");
-        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.CA/",
-            "GetUnlockKey");
-        Add(table, Joining, "/docker.swarmkit.v1.NodeCA/",
-            "IssueNodeCertificate", "NodeCertificateStatus");
-        Add(table, Readers, "/docker.swarmkit.v1.Control/",
-            "GetNode", "ListNodes", "GetTask", "ListTasks", "GetService", "ListServices", "ListServiceStatuses", "GetNetwork",
-            "ListNetworks", "GetCluster", "ListClusters", "GetSecret", "ListSecrets", "GetConfig", "ListConfigs", "GetExtension",
-            "GetResource", "ListResources", "GetVolume", "ListVolumes");
-        Add(table, Writers, "/docker.swarmkit.v1.Control/",
-            "UpdateNode", "RemoveNode", "RemoveTask", "CreateService", "UpdateService", "RemoveService", "CreateNetwork", "RemoveNetwork",
-            "UpdateCluster", "CreateSecret", "UpdateSecret", "RemoveSecret", "CreateConfig", "UpdateConfig", "RemoveConfig",
-            "CreateExtension", "RemoveExtension", "CreateResource", "UpdateResource", "RemoveResource", "CreateVolume", "UpdateVolume",
-            "RemoveVolume");
-        Add(table, Nodes, "/docker.swarmkit.v1.Dispatcher/",
-            "Session", "Heartbeat", "UpdateTaskStatus", "UpdateVolumeStatus", "Tasks", "Assignments");
-        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Health/",
-            "Check");
-        Add(table, Readers, "/docker.swarmkit.v1.Logs/",
-            "SubscribeLogs");
-        Add(table, Nodes, "/docker.swarmkit.v1.LogBroker/",
-            "ListenSubscriptions", "PublishLogs");
-        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Raft/",
-            "ProcessRaftMessage", "StreamRaftMessage", "ResolveAddress");
-        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.RaftMembership/",
-            "Join", "Leave");
-        Add(table, Nodes, "/docker.swarmkit.v1.ResourceAllocator/",
-            "AttachNetwork", "DetachNetwork");
-        Add(table, Readers, "/docker.swarmkit.v1.Watch/",
-            "Watch");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/",
-            "Save", "Restore");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/",
-            "Create", "List", "Revoke");
-        Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/",
-            "Create");
-        Add(table, Nodes, "/swarm.ext.v1.Departure/",
-            "Announce", "AnnounceRestart");
-        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/",
-            "Start");
-        Add(table, Joining, "/swarm.ext.v1.Formation/",
-            "GetRoot", "GetState");
-        Add(table, Nodes, "/swarm.ext.v1.Gateways/",
-            "Follow");
-        Add(table, Readers, "/swarm.ext.v1.Images/",
-            "List");
-        Add(table, Writers, "/swarm.ext.v1.Images/",
-            "Load", "Remove");
-        Add(table, Nodes, "/swarm.ext.v1.Jobs/",
-            "Start", "GetRun");
-        Add(table, Nodes, "/swarm.ext.v1.Leases/",
-            "Renew");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/",
-            "Exchange");
-        Add(table, Nodes, "/swarm.ext.v1.Networks/",
-            "Follow");
-        Add(table, Nodes, "/swarm.ext.v1.NodeRequests/",
-            "Follow", "ServeExec", "ServeImages", "ReportUsage");
-        Add(table, Everyone, "/swarm.ext.v1.Peer/",
-            "Capabilities");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/",
-            "Messages");
-        Add(table, Readers, "/swarm.ext.v1.Rebalancing/",
-            "GetPlan", "GetStatus");
-        Add(table, Writers, "/swarm.ext.v1.Rebalancing/",
-            "Start", "Stop");
-        Add(table, Writers, "/swarm.ext.v1.Revisions/",
-            "RollBack");
-        Add(table, Nodes, "/swarm.ext.v1.Scaling/",
-            "Report");
-        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/",
-            "Report", "Write");
-        Add(table, Readers, "/swarm.ext.v1.Usage/",
-            "Read");
+        Add(table, Everyone, "/docker.swarmkit.v1.CA/", "GetRootCACertificate");
+        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.CA/", "GetUnlockKey");
+        Add(table, Joining, "/docker.swarmkit.v1.NodeCA/", "IssueNodeCertificate", "NodeCertificateStatus");
+        Add(
+            table,
+            Readers,
+            "/docker.swarmkit.v1.Control/",
+            "GetNode",
+            "ListNodes",
+            "GetTask",
+            "ListTasks",
+            "GetService",
+            "ListServices",
+            "ListServiceStatuses",
+            "GetNetwork",
+            "ListNetworks",
+            "GetCluster",
+            "ListClusters",
+            "GetSecret",
+            "ListSecrets",
+            "GetConfig",
+            "ListConfigs",
+            "GetExtension",
+            "GetResource",
+            "ListResources",
+            "GetVolume",
+            "ListVolumes"
+        );
+        Add(
+            table,
+            Writers,
+            "/docker.swarmkit.v1.Control/",
+            "UpdateNode",
+            "RemoveNode",
+            "RemoveTask",
+            "CreateService",
+            "UpdateService",
+            "RemoveService",
+            "CreateNetwork",
+            "RemoveNetwork",
+            "UpdateCluster",
+            "CreateSecret",
+            "UpdateSecret",
+            "RemoveSecret",
+            "CreateConfig",
+            "UpdateConfig",
+            "RemoveConfig",
+            "CreateExtension",
+            "RemoveExtension",
+            "CreateResource",
+            "UpdateResource",
+            "RemoveResource",
+            "CreateVolume",
+            "UpdateVolume",
+            "RemoveVolume"
+        );
+        Add(
+            table,
+            Nodes,
+            "/docker.swarmkit.v1.Dispatcher/",
+            "Session",
+            "Heartbeat",
+            "UpdateTaskStatus",
+            "UpdateVolumeStatus",
+            "Tasks",
+            "Assignments"
+        );
+        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Health/", "Check");
+        Add(table, Readers, "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
+        Add(table, Nodes, "/docker.swarmkit.v1.LogBroker/", "ListenSubscriptions", "PublishLogs");
+        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Raft/", "ProcessRaftMessage", "StreamRaftMessage", "ResolveAddress");
+        Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.RaftMembership/", "Join", "Leave");
+        Add(table, Nodes, "/docker.swarmkit.v1.ResourceAllocator/", "AttachNetwork", "DetachNetwork");
+        Add(table, Readers, "/docker.swarmkit.v1.Watch/", "Watch");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
+        Add(table, Readers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.DashboardLinks/", "Create");
+        Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
+        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/", "Start");
+        Add(table, Joining, "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
+        Add(table, Nodes, "/swarm.ext.v1.Gateways/", "Follow");
+        Add(table, Readers, "/swarm.ext.v1.Images/", "List");
+        Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
+        Add(table, Nodes, "/swarm.ext.v1.Jobs/", "Start", "GetRun");
+        Add(table, Nodes, "/swarm.ext.v1.Leases/", "Renew");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/", "Exchange");
+        Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
+        Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeExec", "ServeImages", "ReportUsage");
+        Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages");
+        Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");
+        Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
+        Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack");
+        Add(table, Nodes, "/swarm.ext.v1.Scaling/", "Report");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
+        Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);
     }
 
     private static void Add(
-        Dictionary<string, AllowedCallers> table, AllowedCallers callers, string service, params ReadOnlySpan<string> methods)
+        Dictionary<string, AllowedCallers> table,
+        AllowedCallers callers,
+        string service,
+        params ReadOnlySpan<string> methods
+    )
     {
         foreach (string method in methods)
         {

@@ -27,7 +27,10 @@ public static class SwarmClusterExtensions
     /// <returns>The manager. Use <c>WithReference</c> to give its control socket to a project.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number of workers is negative.</exception>
     public static IResourceBuilder<SwarmClusterResource> AddSwarmCluster(
-        this IDistributedApplicationBuilder builder, [ResourceName] string name = "swarm", Action<SwarmClusterOptions>? configure = null)
+        this IDistributedApplicationBuilder builder,
+        [ResourceName] string name = "swarm",
+        Action<SwarmClusterOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -37,7 +40,8 @@ public static class SwarmClusterExtensions
         if (!builder.ExecutionContext.IsRunMode)
         {
             return builder.CreateResourceBuilder(
-                new SwarmClusterResource(name, options.Program, builder.AppHostDirectory, SwarmEnvironmentOptions.DefaultSocket));
+                new SwarmClusterResource(name, options.Program, builder.AppHostDirectory, SwarmEnvironmentOptions.DefaultSocket)
+            );
         }
 
         string directory = CreateDirectory(builder);
@@ -45,13 +49,15 @@ public static class SwarmClusterExtensions
         string check = $"{name}-manager";
         builder.Services.AddHealthChecks().AddAsyncCheck(check, cancellationToken => CheckAsync(manager, cancellationToken));
         string address = FindFreeAddress();
-        IResourceBuilder<SwarmClusterResource> added = builder.AddResource(manager)
+        IResourceBuilder<SwarmClusterResource> added = builder
+            .AddResource(manager)
             .WithArgs(CreateArguments(manager, address, options))
             .WithHealthCheck(check);
         for (int i = 1; i <= options.Workers; i++)
         {
             var worker = new ExecutableResource($"{name}-worker-{i}", options.Program, CreateDirectory(builder));
-            builder.AddResource(worker)
+            builder
+                .AddResource(worker)
                 .WithArgs(CreateArguments(worker, FindFreeAddress(), options))
                 .WithArgs(context => JoinAsync(manager, address, context))
                 .WithParentRelationship(manager)
@@ -62,11 +68,17 @@ public static class SwarmClusterExtensions
     }
 
     private static string[] CreateArguments(ExecutableResource node, string address, SwarmClusterOptions options) =>
-    [
-        "--state-dir", Path.Combine(node.WorkingDirectory, "state"), "--hostname", node.Name,
-        "--listen-control-api", GetSocket(node.WorkingDirectory), "--listen-remote-api", address,
-        .. options.Executors.SelectMany(static executor => new[] { "--executor", executor }),
-    ];
+        [
+            "--state-dir",
+            Path.Combine(node.WorkingDirectory, "state"),
+            "--hostname",
+            node.Name,
+            "--listen-control-api",
+            GetSocket(node.WorkingDirectory),
+            "--listen-remote-api",
+            address,
+            .. options.Executors.SelectMany(static executor => new[] { "--executor", executor }),
+        ];
 
     private static string GetSocket(string directory) => Path.Combine(directory, "control.sock");
 
@@ -83,7 +95,8 @@ public static class SwarmClusterExtensions
 
     private static async Task<HealthCheckResult> CheckAsync(SwarmClusterResource manager, CancellationToken cancellationToken) =>
         await FindTokenAsync(manager, cancellationToken) is null
-            ? HealthCheckResult.Unhealthy("the manager has not created the cluster yet") : HealthCheckResult.Healthy();
+            ? HealthCheckResult.Unhealthy("the manager has not created the cluster yet")
+            : HealthCheckResult.Healthy();
 
     // The token exists only after the manager has created the cluster.
     private static async Task JoinAsync(SwarmClusterResource manager, string address, CommandLineArgsCallbackContext context)

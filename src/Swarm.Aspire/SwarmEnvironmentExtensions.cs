@@ -19,7 +19,10 @@ public static class SwarmEnvironmentExtensions
     /// <exception cref="ArgumentOutOfRangeException">The timeout is not greater than zero.</exception>
     /// <example><c>builder.AddSwarmEnvironment("shop", swarm => swarm.ClientFile = "alice.swarm");</c></example>
     public static IResourceBuilder<SwarmEnvironmentResource> AddSwarmEnvironment(
-        this IDistributedApplicationBuilder builder, [ResourceName] string name, Action<SwarmEnvironmentOptions>? configure = null)
+        this IDistributedApplicationBuilder builder,
+        [ResourceName] string name,
+        Action<SwarmEnvironmentOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);

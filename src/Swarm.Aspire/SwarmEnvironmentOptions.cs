@@ -69,8 +69,9 @@ public sealed class SwarmEnvironmentOptions
             throw new SwarmException(
                 e.Code,
                 $"{e.Message.TrimEnd('.')}. To deploy to another cluster, set {ClientVariable} to a client file, or set {nameof(ClientFile)} in "
-                + "AddSwarmEnvironment",
-                e);
+                    + "AddSwarmEnvironment",
+                e
+            );
         }
     }
 

@@ -44,7 +44,8 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
     /// <returns>The registry. Null if the images go directly to the nodes.</returns>
     internal IContainerRegistry? FindRegistry(IResource resource, DistributedApplicationModel model)
     {
-        ContainerRegistryReferenceAnnotation? selected = resource.Annotations.Concat(Annotations)
+        ContainerRegistryReferenceAnnotation? selected = resource
+            .Annotations.Concat(Annotations)
             .OfType<ContainerRegistryReferenceAnnotation>()
             .FirstOrDefault();
         IContainerRegistry[] registries = [.. model.Resources.OfType<IContainerRegistry>()];
@@ -58,48 +59,48 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             : Task.CompletedTask;
 
     private IEnumerable<PipelineStep> CreateSteps() =>
-    [
-        new PipelineStep
-        {
-            Name = $"prepare-deployment-targets-{Name}",
-            Description = $"Selects the resources that {Name} runs.",
-            Action = SelectTargetsAsync,
-            DependsOnSteps = [WellKnownPipelineSteps.ValidateComputeEnvironments],
-            RequiredBySteps = [WellKnownPipelineSteps.BeforeStart],
-        },
-        new PipelineStep
-        {
-            Name = $"connect-{Name}",
-            Description = $"Checks the connection to {Name} before the images are built.",
-            Action = CheckAsync,
-            RequiredBySteps = [WellKnownPipelineSteps.DeployPrereq],
-        },
-        new PipelineStep
-        {
-            Name = $"publish-{Name}",
-            Description = $"Writes the Compose file for {Name}.",
-            Action = context => new ComposePublisher(this, context).PublishAsync(),
-            DependsOnSteps = [WellKnownPipelineSteps.PublishPrereq],
-            RequiredBySteps = [WellKnownPipelineSteps.Publish],
-        },
-        new PipelineStep
-        {
-            Name = $"swarm-deploy-{Name}",
-            Description = $"Deploys the services to {Name}, and waits until they run.",
-            Action = context => new SwarmDeployment(this, context).DeployAsync(),
-            Tags = [WellKnownPipelineTags.DeployCompute],
-            DependsOnSteps = [WellKnownPipelineSteps.DeployPrereq],
-            RequiredBySteps = [WellKnownPipelineSteps.Deploy],
-        },
-        new PipelineStep
-        {
-            Name = $"destroy-{Name}",
-            Description = $"Removes the services from {Name}.",
-            Action = context => new SwarmRemoval(this, context).RemoveAsync(),
-            DependsOnSteps = [WellKnownPipelineSteps.DestroyPrereq],
-            RequiredBySteps = [WellKnownPipelineSteps.Destroy],
-        },
-    ];
+        [
+            new PipelineStep
+            {
+                Name = $"prepare-deployment-targets-{Name}",
+                Description = $"Selects the resources that {Name} runs.",
+                Action = SelectTargetsAsync,
+                DependsOnSteps = [WellKnownPipelineSteps.ValidateComputeEnvironments],
+                RequiredBySteps = [WellKnownPipelineSteps.BeforeStart],
+            },
+            new PipelineStep
+            {
+                Name = $"connect-{Name}",
+                Description = $"Checks the connection to {Name} before the images are built.",
+                Action = CheckAsync,
+                RequiredBySteps = [WellKnownPipelineSteps.DeployPrereq],
+            },
+            new PipelineStep
+            {
+                Name = $"publish-{Name}",
+                Description = $"Writes the Compose file for {Name}.",
+                Action = context => new ComposePublisher(this, context).PublishAsync(),
+                DependsOnSteps = [WellKnownPipelineSteps.PublishPrereq],
+                RequiredBySteps = [WellKnownPipelineSteps.Publish],
+            },
+            new PipelineStep
+            {
+                Name = $"swarm-deploy-{Name}",
+                Description = $"Deploys the services to {Name}, and waits until they run.",
+                Action = context => new SwarmDeployment(this, context).DeployAsync(),
+                Tags = [WellKnownPipelineTags.DeployCompute],
+                DependsOnSteps = [WellKnownPipelineSteps.DeployPrereq],
+                RequiredBySteps = [WellKnownPipelineSteps.Deploy],
+            },
+            new PipelineStep
+            {
+                Name = $"destroy-{Name}",
+                Description = $"Removes the services from {Name}.",
+                Action = context => new SwarmRemoval(this, context).RemoveAsync(),
+                DependsOnSteps = [WellKnownPipelineSteps.DestroyPrereq],
+                RequiredBySteps = [WellKnownPipelineSteps.Destroy],
+            },
+        ];
 
     // Images must be ready before the services need them.
     private void ConnectSteps(PipelineConfigurationContext context)
@@ -113,9 +114,11 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             deployment.DependsOn(context.GetSteps(resource, WellKnownPipelineTags.PushContainerImage));
 
             // .NET writes archives itself. Only files from other images need a container runtime on this machine.
-            if (resource is ProjectResource
+            if (
+                resource is ProjectResource
                 && FindRegistry(resource, context.Model) is null
-                && !resource.Annotations.OfType<ContainerFilesDestinationAnnotation>().Any())
+                && !resource.Annotations.OfType<ContainerFilesDestinationAnnotation>().Any()
+            )
             {
                 Array.ForEach(build, static step => step.DependsOnSteps.Remove(WellKnownPipelineSteps.CheckContainerRuntime));
             }

@@ -66,7 +66,11 @@ internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     /// <summary>Waits for the next message of a stream.</summary>
     /// <exception cref="SwarmException">The server rejected the call, or the connection was lost.</exception>
     /// <exception cref="OperationCanceledException">The caller cancelled the call.</exception>
-    public static async Task<bool> MoveNextAsync<T>(IAsyncStreamReader<T> stream, CancellationToken cancellationToken, string? unimplemented = null)
+    public static async Task<bool> MoveNextAsync<T>(
+        IAsyncStreamReader<T> stream,
+        CancellationToken cancellationToken,
+        string? unimplemented = null
+    )
     {
         try
         {
@@ -103,8 +107,13 @@ internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     private static SwarmException ToError(RpcException e, string? unimplemented)
     {
         SwarmException error = RpcErrors.ToSwarmException(e);
-        return unimplemented is null || error.Code != SwarmErrorCode.Unimplemented ? error
-            : new SwarmException(error.Code, $"{unimplemented}, because it is a SwarmKit manager or an older version of this program", error);
+        return unimplemented is null || error.Code != SwarmErrorCode.Unimplemented
+            ? error
+            : new SwarmException(
+                error.Code,
+                $"{unimplemented}, because it is a SwarmKit manager or an older version of this program",
+                error
+            );
     }
 }
 
@@ -114,7 +123,8 @@ internal sealed class CancellationInterceptor : Interceptor
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         AsyncUnaryCall<TResponse> call = continuation(request, context);
         CancellationToken cancellationToken = context.Options.CancellationToken;
@@ -124,7 +134,8 @@ internal sealed class CancellationInterceptor : Interceptor
                 call.ResponseHeadersAsync,
                 call.GetStatus,
                 call.GetTrailers,
-                call.Dispose)
+                call.Dispose
+            )
             : call;
     }
 

@@ -77,7 +77,9 @@ public abstract class ObjectOperations<T, TFilters>
             1 => found[0],
             0 => throw new SwarmException(SwarmErrorCode.NotFound, $"{KindName} {reference} not found"),
             _ => throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"{KindName} {reference} is ambiguous ({found.Count} matches found)"),
+                SwarmErrorCode.InvalidArgument,
+                $"{KindName} {reference} is ambiguous ({found.Count} matches found)"
+            ),
         };
     }
 
@@ -110,7 +112,12 @@ public abstract class ObjectOperations<T, TFilters>
 
     // Reads the object, changes a copy of its spec, and sends it with the version of the object. Repeats this after a conflict.
     private protected Task<T> ChangeAsync<TSpec>(
-        string id, Func<T, TSpec> getSpec, Action<TSpec> change, Func<T, TSpec, Task<T>> send, CancellationToken cancellationToken)
+        string id,
+        Func<T, TSpec> getSpec,
+        Action<TSpec> change,
+        Func<T, TSpec, Task<T>> send,
+        CancellationToken cancellationToken
+    )
         where TSpec : IDeepCloneable<TSpec>
     {
         ArgumentNullException.ThrowIfNull(change);
@@ -124,14 +131,19 @@ public abstract class ObjectOperations<T, TFilters>
     }
 
     private protected IAsyncEnumerable<ObjectChange<T>> WatchByNameAsync(
-        string? reference, string? namePrefix, ObjectWatchOptions? options, CancellationToken cancellationToken)
+        string? reference,
+        string? namePrefix,
+        ObjectWatchOptions? options,
+        CancellationToken cancellationToken
+    )
     {
         return ObjectWatch.WatchAsync(Calls, FindAsync, options, cancellationToken);
 
         async Task<WatchScope<T>> FindAsync(CancellationToken cancel)
         {
             string? id = reference is null ? null : (await ResolveAsync(reference, cancel)).Id;
-            IReadOnlyList<SelectBy> events = id is not null ? [new SelectBy { Id = id }]
+            IReadOnlyList<SelectBy> events =
+                id is not null ? [new SelectBy { Id = id }]
                 : namePrefix is { Length: > 0 } ? [new SelectBy { NamePrefix = namePrefix }]
                 : [];
             TFilters? filters = id is null ? null : WithIdPrefix(new TFilters(), id);

@@ -33,8 +33,10 @@ internal sealed class ReferenceResolver(ApiCalls calls)
     }
 
     private static bool HasNames(TaskSpec task) =>
-        (task.Container is { } container
-            && (container.Secrets.Any(IsNamed) || container.Configs.Any(IsNamed) || FindCredentials(container) is not null))
+        (
+            task.Container is { } container
+            && (container.Secrets.Any(IsNamed) || container.Configs.Any(IsNamed) || FindCredentials(container) is not null)
+        )
         || task.ResourceReferences.Any(IsNamed)
         || task.Networks.Any(IsNamed);
 
@@ -49,7 +51,9 @@ internal sealed class ReferenceResolver(ApiCalls calls)
     // Finds a credential spec in a config that the node would not get, because the container does not refer to it.
     private static Privileges.Types.CredentialSpec? FindCredentials(ContainerSpec container) =>
         container.Privileges?.CredentialSpec is { Config.Length: > 0 } credentials
-        && !container.Configs.Any(c => c.ConfigId == credentials.Config) ? credentials : null;
+        && !container.Configs.Any(c => c.ConfigId == credentials.Config)
+            ? credentials
+            : null;
 
     private async Task ResolveAsync(TaskSpec task, CancellationToken cancellationToken)
     {
@@ -59,10 +63,14 @@ internal sealed class ReferenceResolver(ApiCalls calls)
             credentials.Config = config.Id;
 
             // As in Docker, this reference needs no file in the container.
-            container.Configs.Add(new ConfigReference
-            {
-                ConfigId = config.Id, ConfigName = config.Spec.Annotations.Name, Runtime = new RuntimeTarget(),
-            });
+            container.Configs.Add(
+                new ConfigReference
+                {
+                    ConfigId = config.Id,
+                    ConfigName = config.Spec.Annotations.Name,
+                    Runtime = new RuntimeTarget(),
+                }
+            );
         }
 
         foreach (SecretReference secret in task.Container?.Secrets.Where(IsNamed) ?? [])

@@ -44,7 +44,8 @@ public sealed partial class SwarmClient
             ? Connect([$"{manager.Host}:{manager.Port}"], credentials, time, callTimeout)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{manager}' is not the address of a manager. Use https://HOST:PORT, for example https://192.168.0.10:4242.");
+                $"'{manager}' is not the address of a manager. Use https://HOST:PORT, for example https://192.168.0.10:4242."
+            );
     }
 
     /// <summary>
@@ -58,7 +59,11 @@ public sealed partial class SwarmClient
     /// <returns>The client.</returns>
     /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
     public static SwarmClient Connect(
-        IEnumerable<string> managers, ClientCredentials credentials, TimeProvider? time = null, TimeSpan? callTimeout = null)
+        IEnumerable<string> managers,
+        ClientCredentials credentials,
+        TimeProvider? time = null,
+        TimeSpan? callTimeout = null
+    )
     {
         ArgumentNullException.ThrowIfNull(managers);
         ArgumentNullException.ThrowIfNull(credentials);
@@ -83,7 +88,8 @@ public sealed partial class SwarmClient
         {
             throw new SwarmException(
                 SwarmErrorCode.Unauthenticated,
-                $"{subject} expired at {credentials.NotAfter:u}. {ClientFile.HowToGetOne}");
+                $"{subject} expired at {credentials.NotAfter:u}. {ClientFile.HowToGetOne}"
+            );
         }
     }
 

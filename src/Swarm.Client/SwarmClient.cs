@@ -62,9 +62,7 @@ public sealed partial class SwarmClient : IAsyncDisposable
     /// <param name="time">The clock for waiting. Default: the system clock.</param>
     /// <param name="callTimeout">The time limit for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
     public SwarmClient(string controlSocketPath, TimeProvider? time = null, TimeSpan? callTimeout = null)
-        : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout)
-    {
-    }
+        : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
     private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
         : this(connection.Invoker, time, callTimeout) => _connection = connection;

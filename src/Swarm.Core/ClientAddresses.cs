@@ -19,8 +19,12 @@ internal static class ClientAddresses
     /// <summary>Gets why addresses are translated for connections to the ports of a node, and to its tasks. Empty if they are kept.</summary>
     public static string WhyTranslated(Node node) =>
         node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? value) && value.Length > 0
-            ? value == Kept ? "" : value
-            : DockerWorkers.IsDockerEngine(node) ? "a Docker Engine in swarm mode" : "an older version";
+            ? value == Kept
+                ? ""
+                : value
+            : DockerWorkers.IsDockerEngine(node)
+                ? "a Docker Engine in swarm mode"
+                : "an older version";
 
     /// <summary>Gets why the replies of a task may not leave through the network for published ports. Empty if they do.</summary>
     public static string WhyTranslated(ClusterTask task)
@@ -31,7 +35,8 @@ internal static class ClientAddresses
         }
 
         Network? network = NetworksOf(task).FirstOrDefault(static n => n.IsIngress() ? n.Spec.Internal : n.IsNodeLocal());
-        return network is null ? ""
+        return network is null
+            ? ""
             : $"the network {network.Spec?.Annotations?.Name} {(network.IsIngress() ? "is internal" : $"has the driver {network.GetDriver()}")}";
     }
 

@@ -18,7 +18,10 @@ internal static class LabelValues
     /// <summary>Parses a number of seconds. Null if the text is not a number in the range.</summary>
     public static TimeSpan? ParseSeconds(string text, TimeSpan min, TimeSpan max) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
-            && seconds >= min.TotalSeconds && seconds <= max.TotalSeconds ? TimeSpan.FromSeconds(seconds) : null;
+        && seconds >= min.TotalSeconds
+        && seconds <= max.TotalSeconds
+            ? TimeSpan.FromSeconds(seconds)
+            : null;
 
     /// <summary>Parses a whole number that is not negative. Null if the text is not a number up to the maximum.</summary>
     public static int? ParseNumber(string text, int max) =>

@@ -30,16 +30,17 @@ public static class ObjectNaming
     /// <summary>Gets the name and the labels that a user has set.</summary>
     /// <param name="o">The object.</param>
     /// <returns>The annotations of the spec, or those of a task. Null if the object has none.</returns>
-    public static Annotations? GetAnnotations(this IStoreObject o) => o switch
-    {
-        Service service => service.Spec?.Annotations,
-        Node node => node.Spec?.Annotations,
-        Network network => network.Spec?.Annotations,
-        Volume volume => volume.Spec?.Annotations,
-        Secret secret => secret.Spec?.Annotations,
-        Config config => config.Spec?.Annotations,
-        Cluster cluster => cluster.Spec?.Annotations,
-        ClusterTask task => task.Annotations,
-        _ => null,
-    };
+    public static Annotations? GetAnnotations(this IStoreObject o) =>
+        o switch
+        {
+            Service service => service.Spec?.Annotations,
+            Node node => node.Spec?.Annotations,
+            Network network => network.Spec?.Annotations,
+            Volume volume => volume.Spec?.Annotations,
+            Secret secret => secret.Spec?.Annotations,
+            Config config => config.Spec?.Annotations,
+            Cluster cluster => cluster.Spec?.Annotations,
+            ClusterTask task => task.Annotations,
+            _ => null,
+        };
 }

@@ -6,24 +6,18 @@ public sealed class SwarmException : Exception
 {
     /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/>.</summary>
     public SwarmException()
-        : this(SwarmErrorCode.Internal, "internal error")
-    {
-    }
+        : this(SwarmErrorCode.Internal, "internal error") { }
 
     /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/>.</summary>
     /// <param name="message">The message, in one line.</param>
     public SwarmException(string message)
-        : this(SwarmErrorCode.Internal, message)
-    {
-    }
+        : this(SwarmErrorCode.Internal, message) { }
 
     /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/> and its cause.</summary>
     /// <param name="message">The message, in one line.</param>
     /// <param name="innerException">The cause.</param>
     public SwarmException(string message, Exception innerException)
-        : this(SwarmErrorCode.Internal, message, innerException)
-    {
-    }
+        : this(SwarmErrorCode.Internal, message, innerException) { }
 
     /// <summary>Creates an error.</summary>
     /// <param name="code">The code.</param>

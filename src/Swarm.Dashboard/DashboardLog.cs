@@ -9,12 +9,18 @@ namespace Swarm.Dashboard;
 /// </summary>
 internal static partial class DashboardLog
 {
-    [LoggerMessage(EventId = 1301, Level = LogLevel.Error,
-        Message = "the request {Method} {Path} of the dashboard failed because of a defect in this software")]
+    [LoggerMessage(
+        EventId = 1301,
+        Level = LogLevel.Error,
+        Message = "the request {Method} {Path} of the dashboard failed because of a defect in this software"
+    )]
     public static partial void RequestFailed(ILogger logger, string method, string path, Exception error);
 
-    [LoggerMessage(EventId = 1302, Level = LogLevel.Warning,
-        Message = "the dashboard cannot follow the cluster, and tries again: {Reason}")]
+    [LoggerMessage(
+        EventId = 1302,
+        Level = LogLevel.Warning,
+        Message = "the dashboard cannot follow the cluster, and tries again: {Reason}"
+    )]
     public static partial void ClusterNotFollowed(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 1303, Level = LogLevel.Information, Message = "{User} changed the cluster with the dashboard: {Message}")]
@@ -23,7 +29,10 @@ internal static partial class DashboardLog
     [LoggerMessage(EventId = 1304, Level = LogLevel.Information, Message = "{User} opened a shell in the task {Task} with the dashboard")]
     public static partial void ShellOpened(ILogger logger, string user, string task);
 
-    [LoggerMessage(EventId = 1305, Level = LogLevel.Information,
-        Message = "{User} signed in to the dashboard with a link (read-only: {IsReadOnly})")]
+    [LoggerMessage(
+        EventId = 1305,
+        Level = LogLevel.Information,
+        Message = "{User} signed in to the dashboard with a link (read-only: {IsReadOnly})"
+    )]
     public static partial void SignedIn(ILogger logger, string user, bool isReadOnly);
 }

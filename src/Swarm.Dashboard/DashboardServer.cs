@@ -54,16 +54,15 @@ internal sealed class DashboardServer
     public async Task RunAsync(HttpContext http, Func<DashboardServer, HttpContext, Task> handle)
     {
         // The application can compare the name itself. Pages of other sites cannot send the session of a user.
-        if (http.User.Identity?.IsAuthenticated != true
-            && !HasRequiredName(http)
-            && SiteCheck.HasForeignName(http.Request))
+        if (http.User.Identity?.IsAuthenticated != true && !HasRequiredName(http) && SiteCheck.HasForeignName(http.Request))
         {
             string name = http.Request.Host.Host;
             await ApiResponse.WriteErrorAsync(
                 http,
                 StatusCodes.Status403Forbidden,
                 $"the name '{name}' can belong to another site. Open this page with an IP address, or allow the name: "
-                    + $"app.MapSwarmDashboard().RequireHost(\"{name}\")");
+                    + $"app.MapSwarmDashboard().RequireHost(\"{name}\")"
+            );
             return;
         }
 
@@ -78,7 +77,8 @@ internal sealed class DashboardServer
         await ApiResponse.WriteErrorAsync(
             http,
             StatusCodes.Status401Unauthorized,
-            "the client with which you signed in was revoked, or it has expired. Request a new client file from an administrator of the cluster");
+            "the client with which you signed in was revoked, or it has expired. Request a new client file from an administrator of the cluster"
+        );
     }
 
     public async Task GetAccessAsync(HttpContext http) =>
@@ -93,8 +93,12 @@ internal sealed class DashboardServer
         await ApiResponse.WriteAsync(http, details, DashboardJson.Default.ServiceDetails);
     }
 
-    public async Task GetTaskAsync(HttpContext http) => await ApiResponse.WriteAsync(
-        http, await _stories.ReadTaskAsync(GetId(http), http.RequestAborted), DashboardJson.Default.SlotDetails);
+    public async Task GetTaskAsync(HttpContext http) =>
+        await ApiResponse.WriteAsync(
+            http,
+            await _stories.ReadTaskAsync(GetId(http), http.RequestAborted),
+            DashboardJson.Default.SlotDetails
+        );
 
     public async Task GetObjectsAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(http, await _cluster.ReadObjectsAsync(http.RequestAborted), DashboardJson.Default.ClusterObjects);
@@ -109,7 +113,11 @@ internal sealed class DashboardServer
     public async Task GetOverviewAsync(HttpContext http)
     {
         DateTimeOffset now = _time.GetUtcNow();
-        await ApiResponse.WriteAsync(http, await _cluster.ReadOverviewAsync(now, _load.Read(now), http.RequestAborted), DashboardJson.Default.Overview);
+        await ApiResponse.WriteAsync(
+            http,
+            await _cluster.ReadOverviewAsync(now, _load.Read(now), http.RequestAborted),
+            DashboardJson.Default.Overview
+        );
     }
 
     public Task ReadLogsAsync(HttpContext http)
@@ -139,7 +147,11 @@ internal sealed class DashboardServer
     {
         await _access.RequireChangeAsync(http);
         ActionRequest request = await ApiRequest.ReadAsync(http, DashboardJson.Default.ActionRequest);
-        ActionResult result = await _actions.RunAsync(request, new CallOrigin("dashboard", http.User.Identity?.Name ?? ""), http.RequestAborted);
+        ActionResult result = await _actions.RunAsync(
+            request,
+            new CallOrigin("dashboard", http.User.Identity?.Name ?? ""),
+            http.RequestAborted
+        );
         DashboardLog.ClusterChanged(_logger, DashboardAccess.NameOf(http.User.Identity), result.Message);
         await ApiResponse.WriteAsync(http, result, DashboardJson.Default.ActionResult);
     }
@@ -171,7 +183,8 @@ internal sealed class DashboardServer
         http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
         && hosts.All(static host => new HostString(host).Host != "*");
 
-    private static int GetNumber(HttpContext http, string name, int usual, int max) => http.Request.Query[name].ToString() is not { Length: > 0 } text ? usual
+    private static int GetNumber(HttpContext http, string name, int usual, int max) =>
+        http.Request.Query[name].ToString() is not { Length: > 0 } text ? usual
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max ? number
         : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number from 0 to {max}");
 

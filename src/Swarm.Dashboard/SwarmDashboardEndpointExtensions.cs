@@ -42,7 +42,10 @@ public static class SwarmDashboardEndpointExtensions
     /// <exception cref="InvalidOperationException">The services contain no <see cref="SwarmClient"/>.</exception>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static IEndpointConventionBuilder MapSwarmDashboard(
-        this IEndpointRouteBuilder endpoints, string path = "/swarm", Action<SwarmDashboardOptions>? configure = null)
+        this IEndpointRouteBuilder endpoints,
+        string path = "/swarm",
+        Action<SwarmDashboardOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(path);
@@ -50,7 +53,8 @@ public static class SwarmDashboardEndpointExtensions
         if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(SwarmClient)) == false)
         {
             throw new InvalidOperationException(
-                "The dashboard has no connection to a cluster. Call services.AddSwarmNode(), or add a SwarmClient to the services.");
+                "The dashboard has no connection to a cluster. Call services.AddSwarmNode(), or add a SwarmClient to the services."
+            );
         }
 
         DashboardLogin? login = services.GetService<DashboardLogin>();
@@ -62,10 +66,14 @@ public static class SwarmDashboardEndpointExtensions
         // The client of a node can be created only when the host starts.
         TimeProvider time = services.GetService<TimeProvider>() ?? TimeProvider.System;
         LoadHistory load = services.GetService<LoadHistory>() ?? new LoadHistory();
-        var server = new Lazy<DashboardServer>(() => new DashboardServer(services.GetRequiredService<SwarmClient>(), options, load, time, logger));
+        var server = new Lazy<DashboardServer>(() =>
+            new DashboardServer(services.GetRequiredService<SwarmClient>(), options, load, time, logger)
+        );
         if (services.GetService<IHostApplicationLifetime>() is { } host)
         {
-            host.ApplicationStarted.Register(() => _ = load.RunAsync(services.GetRequiredService<SwarmClient>, time, host.ApplicationStopping));
+            host.ApplicationStarted.Register(() =>
+                _ = load.RunAsync(services.GetRequiredService<SwarmClient>, time, host.ApplicationStopping)
+            );
         }
 
         RouteGroupBuilder group = endpoints.MapGroup(path.TrimEnd('/'));
@@ -117,8 +125,10 @@ public static class SwarmDashboardEndpointExtensions
         }
 
         // An exception here would end all requests of the application without a response.
-        if (services.GetService<IServiceProviderIsService>() is { } known
-            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService))))
+        if (
+            services.GetService<IServiceProviderIsService>() is { } known
+            && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
+        )
         {
             endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoUsers);
             return;

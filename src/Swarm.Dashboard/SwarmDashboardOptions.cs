@@ -40,8 +40,8 @@ public sealed class SwarmDashboardOptions
         RequireTime(RegistryTimeout, nameof(RegistryTimeout));
     }
 
-    private static void RequireTime(TimeSpan value, string name) => Require(
-        value > TimeSpan.Zero && value <= TimeSpan.FromDays(MaxDays), $"{name} must be more than zero, and at most {MaxDays} days");
+    private static void RequireTime(TimeSpan value, string name) =>
+        Require(value > TimeSpan.Zero && value <= TimeSpan.FromDays(MaxDays), $"{name} must be more than zero, and at most {MaxDays} days");
 
     private static void Require(bool holds, string rule)
     {

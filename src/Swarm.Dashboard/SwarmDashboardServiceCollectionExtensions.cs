@@ -27,18 +27,21 @@ public static class SwarmDashboardServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(links);
         services.AddSingleton(links);
         services.AddSingleton<DashboardLogin>();
-        services.AddAuthentication(DashboardLogin.Scheme).AddBearerToken(DashboardLogin.Scheme, static session =>
-        {
-            // No endpoint accepts the second token, which this handler always creates.
-            session.BearerTokenExpiration = session.RefreshTokenExpiration = SessionTime;
-            session.Events.OnMessageReceived = static context =>
+        services
+            .AddAuthentication(DashboardLogin.Scheme)
+            .AddBearerToken(DashboardLogin.Scheme, static session =>
             {
-                context.Token = DashboardLogin.FindSession(context.Request);
-                return Task.CompletedTask;
-            };
-        });
-        services.AddAuthorization(static rules => rules.AddPolicy(
-            DashboardLogin.Scheme, static policy => policy.RequireClaim(DashboardLogin.ChangeClaim)));
+                // No endpoint accepts the second token, which this handler always creates.
+                session.BearerTokenExpiration = session.RefreshTokenExpiration = SessionTime;
+                session.Events.OnMessageReceived = static context =>
+                {
+                    context.Token = DashboardLogin.FindSession(context.Request);
+                    return Task.CompletedTask;
+                };
+            });
+        services.AddAuthorization(static rules =>
+            rules.AddPolicy(DashboardLogin.Scheme, static policy => policy.RequireClaim(DashboardLogin.ChangeClaim))
+        );
         return services;
     }
 }

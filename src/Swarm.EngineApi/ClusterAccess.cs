@@ -49,9 +49,10 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 
     /// <summary>Gets a client for everything that is not in the stored state, and for changes that need several calls.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
-    public SwarmClient GetClient(EngineRequest request) => request.AcceptsEarlierState
-        ? RequireManager(Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
-        : RequireManager(Client);
+    public SwarmClient GetClient(EngineRequest request) =>
+        request.AcceptsEarlierState
+            ? RequireManager(Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
+            : RequireManager(Client);
 
     /// <summary>
     /// Reads the state of the cluster. It includes all changes that a manager acknowledged before, except if the client accepts an earlier
@@ -100,7 +101,8 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 
         // Only the leader knows which managers are reachable.
         IReadOnlyList<Node> managers = await GetClient(request).Nodes.ListAsync(new() { Roles = { NodeRole.Manager } }, request.Aborted);
-        Dictionary<string, ManagerStatus> statuses = managers.Where(static n => n.ManagerStatus is not null)
+        Dictionary<string, ManagerStatus> statuses = managers
+            .Where(static n => n.ManagerStatus is not null)
             .ToDictionary(static n => n.Id, static n => n.ManagerStatus, StringComparer.Ordinal);
         return stored =>
         {

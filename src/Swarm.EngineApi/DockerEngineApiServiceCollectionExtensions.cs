@@ -29,9 +29,12 @@ public static class DockerEngineApiServiceCollectionExtensions
         if (services.All(static s => s.ServiceType != typeof(ClusterAccess)))
         {
             services.AddApiServer();
-            services.AddOptions<DockerEngineApiOptions>().Validate(
-                static o => o.Engine is null || DockerEngineConnector.IsSupported(o.Engine),
-                "DockerEngineApiOptions.Engine must be unix:///path, tcp://host:port, http://host:port or https://host:port");
+            services
+                .AddOptions<DockerEngineApiOptions>()
+                .Validate(
+                    static o => o.Engine is null || DockerEngineConnector.IsSupported(o.Engine),
+                    "DockerEngineApiOptions.Engine must be unix:///path, tcp://host:port, http://host:port or https://host:port"
+                );
             services.AddSingleton<ClusterAccess>();
             services.AddSingleton<ClusterMembership>();
             services.AddSingleton<NodeList>();
@@ -55,6 +58,7 @@ public static class DockerEngineApiServiceCollectionExtensions
             ? new DockerEngine(
                 new DockerEngineConnector(new DockerExecutorOptions { Endpoint = address }),
                 services.GetRequiredService<IHttpForwarder>(),
-                services.GetRequiredService<TimeProvider>())
+                services.GetRequiredService<TimeProvider>()
+            )
             : new NoEngine(NoEngine.NotConfigured);
 }

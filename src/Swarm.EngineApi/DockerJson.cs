@@ -50,12 +50,13 @@ internal sealed partial class DockerJson : JsonSerializerContext;
 /// <summary>The names that Docker's error texts use for the bodies of requests.</summary>
 internal static class GoTypeNames
 {
-    public static string Get(Type message) => message.Name switch
-    {
-        nameof(DockerSwarmSpec) => "Spec",
-        nameof(DockerUnlockKey) => "UnlockRequest",
-        nameof(DockerNetworkRequest) => "CreateRequest",
-        nameof(DockerVolumeRequest) => "CreateOptions",
-        var name => name.Replace("Docker", "", StringComparison.Ordinal),
-    };
+    public static string Get(Type message) =>
+        message.Name switch
+        {
+            nameof(DockerSwarmSpec) => "Spec",
+            nameof(DockerUnlockKey) => "UnlockRequest",
+            nameof(DockerNetworkRequest) => "CreateRequest",
+            nameof(DockerVolumeRequest) => "CreateOptions",
+            var name => name.Replace("Docker", "", StringComparison.Ordinal),
+        };
 }

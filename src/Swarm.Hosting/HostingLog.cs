@@ -26,42 +26,63 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "node {Node} is stopping. It {Tasks}")]
     public static partial void Stops(ILogger logger, string node, string tasks);
 
-    [LoggerMessage(EventId = 6, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 6,
+        Level = LogLevel.Warning,
         Message = "this manager stores the cluster state only in memory. "
             + "Because of its restart, the services, tasks, nodes and join tokens of cluster {Cluster} are lost. "
-            + "Workers keep their tasks running, but they must join again with an empty state directory")]
+            + "Workers keep their tasks running, but they must join again with an empty state directory"
+    )]
     public static partial void MemoryIsLost(ILogger logger, string cluster);
 
-    [LoggerMessage(EventId = 7, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 7,
+        Level = LogLevel.Warning,
         Message = "cannot write the record of this cluster next to the state directory. "
-            + "If the state directory is lost, the node may not notice it: {Reason}")]
+            + "If the state directory is lost, the node may not notice it: {Reason}"
+    )]
     public static partial void MarkNotKept(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "node {Node} now works as {Role}")]
     public static partial void RoleFollowed(ILogger logger, string node, NodeRole role);
 
-    [LoggerMessage(EventId = 9, Level = LogLevel.Error,
-        Message = "node {Node} has a certificate as {Role}, but it cannot work in this role now. It tries again in {Wait}: {Reason}")]
+    [LoggerMessage(
+        EventId = 9,
+        Level = LogLevel.Error,
+        Message = "node {Node} has a certificate as {Role}, but it cannot work in this role now. It tries again in {Wait}: {Reason}"
+    )]
     public static partial void RoleNotFollowed(ILogger logger, string node, NodeRole role, string wait, string reason);
 
     [LoggerMessage(EventId = 15, Level = LogLevel.Warning, Message = "manager {Node} was removed from the managers of the cluster")]
     public static partial void TakenOut(ILogger logger, string node);
 
-    [LoggerMessage(EventId = 16, Level = LogLevel.Critical,
+    [LoggerMessage(
+        EventId = 16,
+        Level = LogLevel.Critical,
         Message = "the manager part of node {Node} stopped because its log failed: {Reason}. Its tasks continue with the other managers. "
-            + "The node starts the manager part again in {Wait}")]
+            + "The node starts the manager part again in {Wait}"
+    )]
     public static partial void ManagerFailed(ILogger logger, string node, string reason, string wait);
 
-    [LoggerMessage(EventId = 17, Level = LogLevel.Information,
-        Message = "the other managers received the new address of this manager: {Address}")]
+    [LoggerMessage(
+        EventId = 17,
+        Level = LogLevel.Information,
+        Message = "the other managers received the new address of this manager: {Address}"
+    )]
     public static partial void AddressAnnounced(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 18, Level = LogLevel.Warning,
-        Message = "the other managers have not received the new address of this manager yet, {Address}: {Reason}")]
+    [LoggerMessage(
+        EventId = 18,
+        Level = LogLevel.Warning,
+        Message = "the other managers have not received the new address of this manager yet, {Address}: {Reason}"
+    )]
     public static partial void AddressNotAnnounced(ILogger logger, string address, string reason);
 
-    [LoggerMessage(EventId = 19, Level = LogLevel.Information,
-        Message = "node {Node} left cluster {Cluster} and deleted only its data on this machine")]
+    [LoggerMessage(
+        EventId = 19,
+        Level = LogLevel.Information,
+        Message = "node {Node} left cluster {Cluster} and deleted only its data on this machine"
+    )]
     public static partial void Left(ILogger logger, string node, string cluster);
 
     [LoggerMessage(EventId = 10, Level = LogLevel.Information, Message = "session with the manager at {Manager}")]
@@ -70,63 +91,99 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 11, Level = LogLevel.Warning, Message = "no session with a manager ({Code}): {Reason}{Hint}")]
     public static partial void SessionLost(ILogger logger, SwarmErrorCode code, string reason, string hint);
 
-    [LoggerMessage(EventId = 12, Level = LogLevel.Error,
-        Message = "cannot save the addresses of the managers for the next start: {Reason}")]
+    [LoggerMessage(
+        EventId = 12,
+        Level = LogLevel.Error,
+        Message = "cannot save the addresses of the managers for the next start: {Reason}"
+    )]
     public static partial void ManagersNotKept(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 13, Level = LogLevel.Warning,
-        Message = "cannot discover managers, so the node uses the managers that it already knows: {Reason}")]
+    [LoggerMessage(
+        EventId = 13,
+        Level = LogLevel.Warning,
+        Message = "cannot discover managers, so the node uses the managers that it already knows: {Reason}"
+    )]
     public static partial void NotDiscovered(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 14, Level = LogLevel.Information,
-        Message = "the node lost all known managers and discovered others: {Managers}")]
+    [LoggerMessage(
+        EventId = 14,
+        Level = LogLevel.Information,
+        Message = "the node lost all known managers and discovered others: {Managers}"
+    )]
     public static partial void Rediscovered(ILogger logger, string managers);
 
     [LoggerMessage(EventId = 20, Level = LogLevel.Information, Message = "renewed the certificate of the node, valid until {NotAfter:u}")]
     public static partial void Renewed(ILogger logger, DateTimeOffset notAfter);
 
-    [LoggerMessage(EventId = 21, Level = LogLevel.Warning,
-        Message = "cannot renew the certificate of the node, valid until {NotAfter:u}. The node tries again in {Wait}: {Reason}")]
+    [LoggerMessage(
+        EventId = 21,
+        Level = LogLevel.Warning,
+        Message = "cannot renew the certificate of the node, valid until {NotAfter:u}. The node tries again in {Wait}: {Reason}"
+    )]
     public static partial void NotRenewed(ILogger logger, DateTimeOffset notAfter, string wait, string reason);
 
-    [LoggerMessage(EventId = 22, Level = LogLevel.Error,
-        Message = "rejected the root certificate that the manager sent, and kept the current one: {Reason}")]
+    [LoggerMessage(
+        EventId = 22,
+        Level = LogLevel.Error,
+        Message = "rejected the root certificate that the manager sent, and kept the current one: {Reason}"
+    )]
     public static partial void RootNotTaken(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 23, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 23,
+        Level = LogLevel.Error,
         Message = "cannot encrypt or decrypt the private key of the node after a change of the managers' lock. "
-            + "The node tries again in {Wait}: {Reason}")]
+            + "The node tries again in {Wait}: {Reason}"
+    )]
     public static partial void NotSealed(ILogger logger, string wait, string reason);
 
-    [LoggerMessage(EventId = 24, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 24,
+        Level = LogLevel.Warning,
         Message = "this manager is now the only manager of a new cluster, with the complete state of its log. "
-            + "Do not start the other old managers again")]
+            + "Do not start the other old managers again"
+    )]
     public static partial void ForcedNewCluster(ILogger logger);
 
-    [LoggerMessage(EventId = 25, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 25,
+        Level = LogLevel.Warning,
         Message = "the certificate of manager {Node} expired at {NotAfter:u}. "
-            + "The manager issued a new certificate with the root key in its own log")]
+            + "The manager issued a new certificate with the root key in its own log"
+    )]
     public static partial void RenewedFromLog(ILogger logger, string node, DateTimeOffset notAfter);
 
-    [LoggerMessage(EventId = 26, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 26,
+        Level = LogLevel.Error,
         Message = "node {Node} was removed from cluster {Cluster}: the managers reject its certificate. Its tasks continue until the node stops. "
-            + "It must leave the cluster ('swarmd leave' with the same options) before it can join again")]
+            + "It must leave the cluster ('swarmd leave' with the same options) before it can join again"
+    )]
     public static partial void Removed(ILogger logger, string node, string cluster);
 
-    [LoggerMessage(EventId = 27, Level = LogLevel.Critical,
-        Message = "node {Node} cannot work as a manager with its log. Its tasks continue with the other managers. {Reason}")]
+    [LoggerMessage(
+        EventId = 27,
+        Level = LogLevel.Critical,
+        Message = "node {Node} cannot work as a manager with its log. Its tasks continue with the other managers. {Reason}"
+    )]
     public static partial void LogUnusable(ILogger logger, string node, string reason);
 
-    [LoggerMessage(EventId = 28, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 28,
+        Level = LogLevel.Warning,
         Message = "the start failed, and the new identity of the node could not be deleted. "
-            + "Empty the state directory before you start the node again: {Reason}")]
+            + "Empty the state directory before you start the node again: {Reason}"
+    )]
     public static partial void IdentityNotDeleted(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 29, Level = LogLevel.Warning, Message = "the node runs without a cluster ({State}): {Reason}")]
     public static partial void OutsideCluster(ILogger logger, SwarmNodeState state, string reason);
 
-    [LoggerMessage(EventId = 30, Level = LogLevel.Error,
-        Message = "cannot publish the join token, so other nodes may not be able to join: {Reason}")]
+    [LoggerMessage(
+        EventId = 30,
+        Level = LogLevel.Error,
+        Message = "cannot publish the join token, so other nodes may not be able to join: {Reason}"
+    )]
     public static partial void TokenNotPublished(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 31, Level = LogLevel.Information, Message = "created the declared service {Service}")]
@@ -135,17 +192,26 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 32, Level = LogLevel.Information, Message = "the host stopped before the node was running")]
     public static partial void StartCanceled(ILogger logger);
 
-    [LoggerMessage(EventId = 33, Level = LogLevel.Warning,
-        Message = "the node has left its cluster, but the executor {Executor} could not remove everything that the tasks left: {Reason}")]
+    [LoggerMessage(
+        EventId = 33,
+        Level = LogLevel.Warning,
+        Message = "the node has left its cluster, but the executor {Executor} could not remove everything that the tasks left: {Reason}"
+    )]
     public static partial void WorkNotRemoved(ILogger logger, string executor, string reason);
 
-    [LoggerMessage(EventId = 34, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 34,
+        Level = LogLevel.Warning,
         Message = "this machine has only the address {Address}, so other machines cannot join the cluster. To select another address, use "
-            + "'docker swarm init --advertise-addr ADDRESS' or SwarmNodeOptions.Advertise")]
+            + "'docker swarm init --advertise-addr ADDRESS' or SwarmNodeOptions.Advertise"
+    )]
     public static partial void OnlyLocalAddress(ILogger logger, string address);
 
-    [LoggerMessage(EventId = 35, Level = LogLevel.Information,
-        Message = "the last message was written several times. If it repeats, it now appears only once in {Minutes} minutes")]
+    [LoggerMessage(
+        EventId = 35,
+        Level = LogLevel.Information,
+        Message = "the last message was written several times. If it repeats, it now appears only once in {Minutes} minutes"
+    )]
     public static partial void LineRepeats(ILogger logger, double minutes);
 
     [LoggerMessage(EventId = 90, Level = LogLevel.Information, Message = "waiting for the cluster: {Reason}")]
@@ -154,18 +220,27 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 91, Level = LogLevel.Warning, Message = "the node cannot enter its cluster, and tries again: {Reason}")]
     public static partial void PeersDoNotMatch(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 92, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 92,
+        Level = LogLevel.Warning,
         Message = "the state directory {Directory} is not on a volume, so it is deleted with this container. "
-            + "If most managers lose their directories, the cluster stops. Mount a volume there")]
+            + "If most managers lose their directories, the cluster stops. Mount a volume there"
+    )]
     public static partial void NoVolume(ILogger logger, string directory);
 
-    [LoggerMessage(EventId = 93, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 93,
+        Level = LogLevel.Error,
         Message = "the peer {Peer} is a manager of cluster {Other}, but this node belongs to cluster {Cluster}. Both clusters run the work. "
-            + "Keep one cluster: stop the nodes of the other cluster, empty their state directories, and start them again")]
+            + "Keep one cluster: stop the nodes of the other cluster, empty their state directories, and start them again"
+    )]
     public static partial void PeerInOtherCluster(ILogger logger, string peer, string other, string cluster);
 
-    [LoggerMessage(EventId = 80, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 80,
+        Level = LogLevel.Warning,
         Message = "the certificate of node {Node} expired at {NotAfter:u}. The node gets a new one as soon as a manager responds. "
-            + "If this does not happen, let the node leave ('swarmd leave --force' with the same options) and join again")]
+            + "If this does not happen, let the node leave ('swarmd leave --force' with the same options) and join again"
+    )]
     public static partial void CertificateExpired(ILogger logger, string node, DateTimeOffset notAfter);
 }

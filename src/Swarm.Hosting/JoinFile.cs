@@ -61,8 +61,9 @@ public sealed class JoinFile : IJoinTokenProvider, IJoinTokenPublisher, IManager
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"{FullPath} contains the join token of another cluster. The node does not create a second cluster. "
-                    + "Use the state directory of the existing cluster. "
-                    + "Or, for a new cluster, delete the file and all state directories.");
+                        + "Use the state directory of the existing cluster. "
+                        + "Or, for a new cluster, delete the file and all state directories."
+                );
             }
 
             SafeFile.WriteNew(FullPath, Encoding.ASCII.GetBytes(Format(token, managers)));
@@ -71,15 +72,21 @@ public sealed class JoinFile : IJoinTokenProvider, IJoinTokenPublisher, IManager
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"cannot write the join file {FullPath}: {e.Message.TrimEnd('.')}", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"cannot write the join file {FullPath}: {e.Message.TrimEnd('.')}",
+                e
+            );
         }
     }
 
-    private static string Format(string token, IReadOnlyList<string> managers) => new StringBuilder()
-        .Append("# Everyone who has this file can add workers to the cluster. A node reads it with SwarmNodeOptions.JoinFile.\n")
-        .Append(TokenKeyword).Append(token).Append('\n')
-        .AppendJoin("", managers.Select(static address => $"{ManagerKeyword}{address}\n"))
-        .ToString();
+    private static string Format(string token, IReadOnlyList<string> managers) =>
+        new StringBuilder()
+            .Append("# Everyone who has this file can add workers to the cluster. A node reads it with SwarmNodeOptions.JoinFile.\n")
+            .Append(TokenKeyword)
+            .Append(token)
+            .Append('\n')
+            .AppendJoin("", managers.Select(static address => $"{ManagerKeyword}{address}\n"))
+            .ToString();
 
     // All managers write after the same change. If they are on one machine, they must wait for each other.
     private async Task<FileStream> LockAsync(CancellationToken cancellationToken)
@@ -120,7 +127,8 @@ public sealed class JoinFile : IJoinTokenProvider, IJoinTokenPublisher, IManager
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
                     $"line {i + 1} of the join file {FullPath} is not valid. "
-                        + $"A line must start with '{TokenKeyword}', '{ManagerKeyword}' or '#'.");
+                        + $"A line must start with '{TokenKeyword}', '{ManagerKeyword}' or '#'."
+                );
             }
         }
 

@@ -57,7 +57,9 @@ internal static class ManagerExtensions
             if (!names.Add(name))
             {
                 throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"two controllers have the name '{name}'. Return another name from IController.Name.");
+                    SwarmErrorCode.InvalidArgument,
+                    $"two controllers have the name '{name}'. Return another name from IController.Name."
+                );
             }
         }
     }
@@ -85,7 +87,9 @@ internal static class ManagerExtensions
             if (!drivers.TryAdd(registration.Name, registration.Create(services)))
             {
                 throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"two secret drivers have the name '{registration.Name}'. Use another name.");
+                    SwarmErrorCode.InvalidArgument,
+                    $"two secret drivers have the name '{registration.Name}'. Use another name."
+                );
             }
         }
 
@@ -99,7 +103,8 @@ internal static class ManagerExtensions
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"{typeof(T).Name} is registered as a service, so no manager would use it. "
-                    + $"Call {method}<T>() on the result of AddSwarmNode(…) instead.");
+                    + $"Call {method}<T>() on the result of AddSwarmNode(…) instead."
+            );
         }
     }
 }

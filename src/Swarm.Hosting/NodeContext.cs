@@ -104,7 +104,8 @@ internal sealed class NodeContext
             throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
                 "the join token is for managers, but this node cannot store the state of a manager (SwarmNodeDependencies.ManagerState). "
-                + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager.");
+                    + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager."
+            );
         }
 
         Dependencies.Identity.SaveManagers(managers);

@@ -31,8 +31,10 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
     public static void Validate(IReadOnlyList<string> peers)
     {
         string[] entries = [.. peers.Select(Normalize)];
-        string? problem = entries.Length > SwarmNodeOptions.MaxManagers ? $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some"
-            : entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice ? $"contains {twice.Key} twice. Remove one"
+        string? problem =
+            entries.Length > SwarmNodeOptions.MaxManagers ? $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some"
+            : entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice
+                ? $"contains {twice.Key} twice. Remove one"
             : entries is [var only] && FindLiteral(only) is not null
                 ? $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret"
             : null;
@@ -43,14 +45,17 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
     }
 
     /// <summary>Gets all peers as HOST:PORT, sorted. Empty if the DNS name has no address now.</summary>
-    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken) => DnsName is null ? _entries :
-    [
-        .. (await ResolveAsync(_entries[0], cancellationToken))
-            .Select(address => new IPEndPoint(address, FirstPort).ToString())
-            .Distinct()
-            .Order(StringComparer.Ordinal)
-            .Take(SwarmNodeOptions.MaxManagers),
-    ];
+    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken) =>
+        DnsName is null
+            ? _entries
+            :
+            [
+                .. (await ResolveAsync(_entries[0], cancellationToken))
+                    .Select(address => new IPEndPoint(address, FirstPort).ToString())
+                    .Distinct()
+                    .Order(StringComparer.Ordinal)
+                    .Take(SwarmNodeOptions.MaxManagers),
+            ];
 
     /// <summary>Gets the other peers. Each of them can be a manager.</summary>
     public async ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
@@ -70,14 +75,21 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
         }
 
         Lazy<IPAddress[]> local = new(static () =>
-            [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(static i => i.GetIPProperties().UnicastAddresses).Select(static a => a.Address)]);
+            [
+                .. NetworkInterface
+                    .GetAllNetworkInterfaces()
+                    .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
+                    .Select(static a => a.Address),
+            ]
+        );
         (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsOwn(peer.Entry, peer.Addresses, options, local))];
         if (own.Length > 1)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
-                    + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry.");
+                    + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry."
+            );
         }
 
         if (own is not [var (entry, addresses)])
@@ -87,7 +99,8 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
 
         _own = entry;
         int port = PortOf(entry);
-        string listen = options.HasListenPort ? options.Listen
+        string listen =
+            options.HasListenPort ? options.Listen
             : options.Advertise.Length == 0 && FindLiteral(entry) is { } literal ? new IPEndPoint(literal, port).ToString()
             : addresses is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..] ? $"[::]:{port}"
             : $"0.0.0.0:{port}";
@@ -99,13 +112,21 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
         // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
         IPAddress? advertised = FindLiteral(entry)
             ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && local.Value.Contains(a))
-            ?? found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses).Select(FindSource).OfType<IPAddress>().FirstOrDefault();
+            ?? found
+                .Where(peer => peer.Entry != entry)
+                .SelectMany(static peer => peer.Addresses)
+                .Select(FindSource)
+                .OfType<IPAddress>()
+                .FirstOrDefault();
         return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
     }
 
     private static bool IsOwn(string entry, IPAddress[] addresses, SwarmNodeOptions options, Lazy<IPAddress[]> local)
     {
-        string configured = options.Advertise.Length > 0 ? options.Advertise : options.HasListenPort ? options.Listen : "";
+        string configured =
+            options.Advertise.Length > 0 ? options.Advertise
+            : options.HasListenPort ? options.Listen
+            : "";
         if (configured.Length > 0 && PortOf(configured) != PortOf(entry))
         {
             return false;
@@ -113,9 +134,11 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
 
         return string.Equals(configured, entry, StringComparison.OrdinalIgnoreCase)
             || string.Equals(HostOf(entry), options.NodeName, StringComparison.OrdinalIgnoreCase)
-            || (configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address)
-                ? addresses.Contains(address)
-                : addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a)));
+            || (
+                configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address)
+                    ? addresses.Contains(address)
+                    : addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a))
+            );
     }
 
     // Gets the address with which this machine reaches another machine. This sends no packet.
@@ -143,8 +166,12 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
 
         string entry = text.Contains(':', StringComparison.Ordinal) ? text : $"{text}:{DefaultPort}";
         NodeAddresses.RequireHostAndPort(entry, "SwarmNodeOptions.Peers");
-        return Uri.CheckHostName(HostOf(entry)) == UriHostNameType.Dns && PortOf(entry) > 0 ? entry : throw new SwarmException(
-            SwarmErrorCode.InvalidArgument, $"'{peer}' in SwarmNodeOptions.Peers is not valid. Use one HOST or HOST:PORT in each entry.");
+        return Uri.CheckHostName(HostOf(entry)) == UriHostNameType.Dns && PortOf(entry) > 0
+            ? entry
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{peer}' in SwarmNodeOptions.Peers is not valid. Use one HOST or HOST:PORT in each entry."
+            );
     }
 
     private static string HostOf(string entry) => entry[..entry.LastIndexOf(':')];
@@ -152,16 +179,21 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
     private static int PortOf(string entry) => int.Parse(entry.AsSpan(entry.LastIndexOf(':') + 1), provider: null);
 
     private static IPAddress? FindLiteral(string entry) =>
-        HostOf(entry) == "localhost" ? IPAddress.Loopback : IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address : null;
+        HostOf(entry) == "localhost" ? IPAddress.Loopback
+        : IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address
+        : null;
 
     // A machine with both kinds of addresses must count once. So IPv6 addresses count only if there are no others.
     private async Task<IPAddress[]> ResolveAsync(string entry, CancellationToken cancellationToken)
     {
         try
         {
-            IPAddress[] all = FindLiteral(entry) is { } literal ? [literal]
+            IPAddress[] all = FindLiteral(entry) is { } literal
+                ? [literal]
                 : await resolve(HostOf(entry), cancellationToken).WaitAsync(ResolveTimeout, time, cancellationToken);
-            return Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork) is { Length: > 0 } preferred ? preferred : all;
+            return Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork) is { Length: > 0 } preferred
+                ? preferred
+                : all;
         }
         catch (Exception e) when (e is SocketException or TimeoutException)
         {

@@ -23,8 +23,10 @@ internal sealed class StoppableWebServer(IServer kestrel, IHostApplicationLifeti
         {
             object key = typeof(StoppableWebServer);
             services.AddKeyedSingleton(typeof(IServer), key, type);
-            services[services.IndexOf(server)] = ServiceDescriptor.Singleton<IServer>(
-                s => new StoppableWebServer(s.GetRequiredKeyedService<IServer>(key), s.GetRequiredService<IHostApplicationLifetime>()));
+            services[services.IndexOf(server)] = ServiceDescriptor.Singleton<IServer>(s => new StoppableWebServer(
+                s.GetRequiredKeyedService<IServer>(key),
+                s.GetRequiredService<IHostApplicationLifetime>()
+            ));
         }
     }
 

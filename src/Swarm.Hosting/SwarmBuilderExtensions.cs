@@ -64,7 +64,8 @@ public static class SwarmBuilderExtensions
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder)
+        this ISwarmBuilder builder
+    )
         where T : class, IController
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -80,7 +81,8 @@ public static class SwarmBuilderExtensions
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder)
+        this ISwarmBuilder builder
+    )
         where T : class, IReactor
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -98,12 +100,12 @@ public static class SwarmBuilderExtensions
     /// <param name="builder">The builder.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder)
+        this ISwarmBuilder builder
+    )
         where T : class, IPlacementPlugin
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(
-            new PlacementPluginRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
+        builder.Services.AddSingleton(new PlacementPluginRegistration(static services => ActivatorUtilities.CreateInstance<T>(services)));
         return builder;
     }
 
@@ -119,13 +121,16 @@ public static class SwarmBuilderExtensions
     /// <param name="name">The name of the driver.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder, string name)
+        this ISwarmBuilder builder,
+        string name
+    )
         where T : class, ISecretDriver
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
         builder.Services.AddSingleton(
-            new SecretDriverRegistration(name, static services => ActivatorUtilities.CreateInstance<T>(services)));
+            new SecretDriverRegistration(name, static services => ActivatorUtilities.CreateInstance<T>(services))
+        );
         return builder;
     }
 
@@ -144,7 +149,8 @@ public static class SwarmBuilderExtensions
         ArgumentNullException.ThrowIfNull(socketPath);
         builder.Services.AddSingleton(new VolumePluginRegistration(name, socketPath));
         builder.Services.TryAddSingleton<IVolumePlugins>(static services => new VolumePluginSockets(
-            services.GetServices<VolumePluginRegistration>().Select(static p => KeyValuePair.Create(p.Name, p.Socket))));
+            services.GetServices<VolumePluginRegistration>().Select(static p => KeyValuePair.Create(p.Name, p.Socket))
+        ));
         return builder;
     }
 }

@@ -37,7 +37,9 @@ public static class SwarmBuilderLeaderOnlyExtensions
     /// <exception cref="ArgumentException">The name is not valid, or other work already has this name.</exception>
     /// <exception cref="InvalidOperationException">The program already has 100 names of leader-only work.</exception>
     public static ISwarmBuilder AddLeaderOnly<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder, string? name = null)
+        this ISwarmBuilder builder,
+        string? name = null
+    )
         where T : class, IHostedService
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -47,9 +49,12 @@ public static class SwarmBuilderLeaderOnlyExtensions
             throw new ArgumentException($"The name of the work must have 1 to {LeaseRules.MaxNameLength} characters.", nameof(name));
         }
 
-        string[] names = [.. builder.Services
-            .Where(static s => s.ServiceType == typeof(LeaderOnlyWork))
-            .Select(static s => ((LeaderOnlyWork)s.ImplementationInstance!).Name)];
+        string[] names =
+        [
+            .. builder
+                .Services.Where(static s => s.ServiceType == typeof(LeaderOnlyWork))
+                .Select(static s => ((LeaderOnlyWork)s.ImplementationInstance!).Name),
+        ];
         if (names.Contains(name, StringComparer.OrdinalIgnoreCase))
         {
             throw new ArgumentException($"There is already leader-only work named '{name}'. Use another name.", nameof(name));

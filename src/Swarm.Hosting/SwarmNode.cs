@@ -34,7 +34,8 @@ public sealed class SwarmNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(dependencies);
         options.Validate();
         dependencies.JoinFile = options.JoinFile.Length > 0 ? new JoinFile(options.JoinFile) : null;
-        dependencies.Peers = options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Resolve, dependencies.Mailboxes.Time) : null;
+        dependencies.Peers =
+            options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Resolve, dependencies.Mailboxes.Time) : null;
         _context = new NodeContext(options, dependencies);
         _telemetry = new NodeTelemetry(_context);
         _life = new NodeLife(_context, _telemetry);
@@ -104,32 +105,33 @@ public sealed class SwarmNode : IAsyncDisposable
     /// The start was cancelled, or the node was stopped during the start. Everything was stopped again.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was already started or stopped.</exception>
-    public Task StartAsync(CancellationToken cancellationToken = default) => _context.Mailbox.RunAsync(async () =>
-    {
-        if (_isStarted || _stopped is not null)
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        _context.Mailbox.RunAsync(async () =>
         {
-            throw new InvalidOperationException("a node can be started only once. Create a new SwarmNode to start again.");
-        }
+            if (_isStarted || _stopped is not null)
+            {
+                throw new InvalidOperationException("a node can be started only once. Create a new SwarmNode to start again.");
+            }
 
-        _isStarted = true;
-        using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
-        try
-        {
-            await _life.EnterAsync(_life.ConfiguredEntry, cancellationToken);
-            activity?.SetTag("swarm.node.id", NodeId).SetTag("swarm.cluster.id", ClusterId);
-        }
-        catch (SwarmException e) when (_context.Options.IsClusterOptional)
-        {
-            activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-            HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
-        }
-        catch (Exception e)
-        {
-            activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-            await (_stopped ??= StopInMailboxAsync(endTasks: false));
-            throw;
-        }
-    });
+            _isStarted = true;
+            using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
+            try
+            {
+                await _life.EnterAsync(_life.ConfiguredEntry, cancellationToken);
+                activity?.SetTag("swarm.node.id", NodeId).SetTag("swarm.cluster.id", ClusterId);
+            }
+            catch (SwarmException e) when (_context.Options.IsClusterOptional)
+            {
+                activity?.SetStatus(ActivityStatusCode.Error, e.Message);
+                HostingLog.OutsideCluster(_context.Logger, _life.State, e.Message);
+            }
+            catch (Exception e)
+            {
+                activity?.SetStatus(ActivityStatusCode.Error, e.Message);
+                await (_stopped ??= StopInMailboxAsync(endTasks: false));
+                throw;
+            }
+        });
 
     /// <summary>Creates a cluster. This node is its first manager.</summary>
     /// <param name="cancellationToken">
@@ -142,8 +144,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// use.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task CreateClusterAsync(CancellationToken cancellationToken = default) =>
-        CreateClusterAsync(static _ => { }, cancellationToken);
+    public Task CreateClusterAsync(CancellationToken cancellationToken = default) => CreateClusterAsync(static _ => { }, cancellationToken);
 
     /// <summary>Creates a cluster with other options than those of the node. This node is its first manager.</summary>
     /// <param name="configure">
@@ -168,7 +169,8 @@ public sealed class SwarmNode : IAsyncDisposable
                 _context.ForgetCluster();
                 _context.Options = _context.CreateOptions(configure);
             },
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -195,7 +197,8 @@ public sealed class SwarmNode : IAsyncDisposable
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"only a manager with a log on disk can continue alone. The state of this node is {_life.State}");
+                    $"only a manager with a log on disk can continue alone. The state of this node is {_life.State}"
+                );
             }
 
             SwarmNodeOptions previous = _context.Options;
@@ -253,8 +256,7 @@ public sealed class SwarmNode : IAsyncDisposable
     /// InvalidArgument: the address, the token or an option is not valid. Other codes: as without options.
     /// </exception>
     /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
-    public Task JoinAsync(
-        string manager, string token, Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
+    public Task JoinAsync(string manager, string token, Action<SwarmNodeOptions> configure, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(manager);
         ArgumentNullException.ThrowIfNull(token);
@@ -270,7 +272,8 @@ public sealed class SwarmNode : IAsyncDisposable
                 _context.Options = _context.CreateOptions(configure);
                 (_context.JoinAddresses, _context.JoinToken) = ([manager], token);
             },
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <summary>Continues a locked manager. Needs <see cref="SwarmNodeOptions.IsClusterOptional"/>.</summary>
@@ -333,7 +336,8 @@ public sealed class SwarmNode : IAsyncDisposable
             if (!_isStarted || _stopped is not null)
             {
                 throw new InvalidOperationException(
-                    "the node is not running. Call StartAsync first, and do not use the node after it was stopped.");
+                    "the node is not running. Call StartAsync first, and do not use the node after it was stopped."
+                );
             }
 
             if (!_life.CanEnter || _life.State != required)
@@ -342,7 +346,8 @@ public sealed class SwarmNode : IAsyncDisposable
                     SwarmErrorCode.FailedPrecondition,
                     required == SwarmNodeState.Locked
                         ? $"this node is not locked. Its state is {_life.State}"
-                        : $"this node must first leave its cluster. Its state is {_life.State}");
+                        : $"this node must first leave its cluster. Its state is {_life.State}"
+                );
             }
 
             prepare();

@@ -19,7 +19,8 @@ internal sealed class SwarmNodeHostedService(
     ServiceDeclarer declarer,
     IServiceProvider services,
     IHostApplicationLifetime lifetime,
-    ILogger<SwarmNode> logger) : IHostedLifecycleService
+    ILogger<SwarmNode> logger
+) : IHostedLifecycleService
 {
     private Task _start = Task.CompletedTask;
 

@@ -35,10 +35,12 @@ public sealed class SwarmNodeOptions
     /// Default: the directory <c>PROGRAM/swarm</c> in the folder for local application data. On Linux, this is
     /// <c>~/.local/share/PROGRAM/swarm</c>.
     /// </value>
-    public string StateDirectory { get; set; } = Path.Combine(
-        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-        AppDomain.CurrentDomain.FriendlyName,
-        "swarm");
+    public string StateDirectory { get; set; } =
+        Path.Combine(
+            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+            AppDomain.CurrentDomain.FriendlyName,
+            "swarm"
+        );
 
     /// <summary>
     /// Gets or sets the name of this machine. It is shown in lists of nodes and used by constraints for <c>node.hostname</c>.
@@ -139,7 +141,10 @@ public sealed class SwarmNodeOptions
     /// <remarks>Each node that can join the cluster can then become a manager. So protect the token for workers like the token for managers.</remarks>
     public int? Managers
     {
-        get => _hasManagers ? field : Peers.Count > 0 ? 3 : null;
+        get =>
+            _hasManagers ? field
+            : Peers.Count > 0 ? 3
+            : null;
         set => (field, _hasManagers) = (value, true);
     }
 
@@ -276,7 +281,8 @@ public sealed class SwarmNodeOptions
     internal IReadOnlyList<string> JoinAddresses => SplitAddresses(JoinAddress);
 
     /// <summary>Divides a list of addresses.</summary>
-    internal static IReadOnlyList<string> SplitAddresses(string text) => text.Length == 0 ? [] : text.Split(',', StringSplitOptions.TrimEntries);
+    internal static IReadOnlyList<string> SplitAddresses(string text) =>
+        text.Length == 0 ? [] : text.Split(',', StringSplitOptions.TrimEntries);
 
     /// <summary>Creates a copy, so that one cluster can have other options. Changes of its collections do not change these options.</summary>
     internal SwarmNodeOptions Copy()
@@ -300,17 +306,20 @@ public sealed class SwarmNodeOptions
         Require(
             !IsClusterOptional || (!IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0),
             "SwarmNodeOptions.IsClusterOptional has no effect together with JoinFile, FirstNode, JoinAddress or JoinToken. "
-                + "Call SwarmNode.JoinAsync instead.");
+                + "Call SwarmNode.JoinAsync instead."
+        );
         if (Peers.Count > 0)
         {
             PeerList.Validate(Peers);
             Require(
                 !IsClusterOptional && !IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0,
-                "SwarmNodeOptions.Peers replaces JoinFile, FirstNode, JoinAddress, JoinToken and IsClusterOptional. Remove these options.");
+                "SwarmNodeOptions.Peers replaces JoinFile, FirstNode, JoinAddress, JoinToken and IsClusterOptional. Remove these options."
+            );
             Require(
                 Secret?.Trim().Length >= MinSecretLength,
                 $"SwarmNodeOptions.Peers needs a Secret of at least {MinSecretLength} characters, the same on all machines. "
-                    + "To create one, run 'openssl rand -hex 32'.");
+                    + "To create one, run 'openssl rand -hex 32'."
+            );
         }
 
         if (JoinAddress.Length > 0)
@@ -323,7 +332,8 @@ public sealed class SwarmNodeOptions
             Require(
                 IsClusterDeclared || JoinToken.Length > 0,
                 $"the join token for {JoinAddress} is missing. Run 'swarmctl cluster inspect default' on a manager, "
-                    + "then set --join-token TOKEN (in C#: SwarmNodeOptions.JoinToken).");
+                    + "then set --join-token TOKEN (in C#: SwarmNodeOptions.JoinToken)."
+            );
         }
 
         if (JoinToken.Length > 0)
@@ -331,7 +341,8 @@ public sealed class SwarmNodeOptions
             Require(
                 IsClusterDeclared || JoinAddress.Length > 0,
                 "there is a join token, but no address of a manager to join. "
-                    + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.JoinAddress).");
+                    + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.JoinAddress)."
+            );
             _ = Security.JoinToken.Parse(JoinToken);
         }
 
@@ -339,7 +350,8 @@ public sealed class SwarmNodeOptions
         Require(
             FirstNode.Length == 0 || JoinFile.Length > 0 || HasListenPort,
             "without a join file, the other nodes look for the managers at a fixed port. "
-                + "Set SwarmNodeOptions.Listen, for example to 0.0.0.0:4242, or set JoinFile.");
+                + "Set SwarmNodeOptions.Listen, for example to 0.0.0.0:4242, or set JoinFile."
+        );
         if (Advertise.Length > 0)
         {
             RequireAddress(Advertise, nameof(Advertise), "--advertise-remote-api");
@@ -352,7 +364,8 @@ public sealed class SwarmNodeOptions
 
         Require(
             Managers is null or 1 or 3 or 5 or 7,
-            $"SwarmNodeOptions.Managers is {Managers}. Set it to 1, 3, 5 or 7. With 3 managers, one can fail. With 5 managers, two can fail.");
+            $"SwarmNodeOptions.Managers is {Managers}. Set it to 1, 3, 5 or 7. With 3 managers, one can fail. With 5 managers, two can fail."
+        );
         _ = NodeResourceText.Parse(GenericResources);
         AddressPoolRules.Validate(AddressPools, SubnetSize);
         DataPath.ValidatePort(DataPathPort);
@@ -360,14 +373,17 @@ public sealed class SwarmNodeOptions
         Require(
             socketBytes <= MaxSocketPath,
             $"the path of the control socket has {socketBytes} bytes, but the limit is {MaxSocketPath}. "
-                + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.ListenControlApi).");
+                + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.ListenControlApi)."
+        );
         Require(
             LeaseDuration >= LeaseTimes.Default.Duration && LeaseDuration <= LeaseRules.Duration,
-            "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s");
+            "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s"
+        );
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(
             ClusterTimeout > TimeSpan.Zero || ClusterTimeout == Timeout.InfiniteTimeSpan,
-            "SwarmNodeOptions.ClusterTimeout must be greater than zero, or infinite");
+            "SwarmNodeOptions.ClusterTimeout must be greater than zero, or infinite"
+        );
     }
 
     private static void RequireAddress(string address, string property, string flag) =>

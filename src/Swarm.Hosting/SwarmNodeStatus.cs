@@ -16,7 +16,15 @@ namespace Swarm.Hosting;
 /// The reason why there is no session, in one line. Empty if there is a session or the node has not tried yet.
 /// </param>
 public sealed record SwarmNodeStatus(
-    SwarmNodePhase Phase, string NodeId, string ClusterId, NodeRole Role, string SessionManager, bool HasManager, bool HasLeader, string Problem)
+    SwarmNodePhase Phase,
+    string NodeId,
+    string ClusterId,
+    NodeRole Role,
+    string SessionManager,
+    bool HasManager,
+    bool HasLeader,
+    string Problem
+)
 {
     /// <summary>Gets the relation between the node and its cluster.</summary>
     public SwarmNodeState State { get; internal init; }

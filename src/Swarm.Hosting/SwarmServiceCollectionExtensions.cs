@@ -42,14 +42,21 @@ public static class SwarmServiceCollectionExtensions
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
             services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
             services.TryAddSingleton<CertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
-            services.AddSingleton(s => new LimitedLoggerFactory(s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<TimeProvider>()));
+            services.AddSingleton(s => new LimitedLoggerFactory(
+                s.GetRequiredService<ILoggerFactory>(),
+                s.GetRequiredService<TimeProvider>()
+            ));
             services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<LimitedLoggerFactory>()));
             services.TryAddSingleton(s => new NodeStateDirectory(
-                s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory, s.GetRequiredService<CertificateIssuer>()));
+                s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory,
+                s.GetRequiredService<CertificateIssuer>()
+            ));
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
             services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
-                s.GetRequiredService<NodeStateDirectory>().File("tasks.db"), s.GetRequiredService<IMailboxFactory>(),
-                s.GetRequiredService<LimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()));
+                s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
+                s.GetRequiredService<IMailboxFactory>(),
+                s.GetRequiredService<LimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()
+            ));
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
             services.AddSingleton<ServiceDeclarer>();

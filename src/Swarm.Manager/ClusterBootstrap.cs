@@ -67,23 +67,24 @@ public sealed class ClusterBootstrap
     public NodeCredentials Node { get; }
 
     /// <summary>Creates the default spec of a new cluster. A host program can change the result before the manager starts.</summary>
-    internal static ClusterSpec DefaultSpec => new()
-    {
-        Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
-        Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = SwarmDefaults.TaskHistoryRetentionLimit },
-        Raft = new RaftConfig
+    internal static ClusterSpec DefaultSpec =>
+        new()
         {
-            SnapshotInterval = 10_000,
-            KeepOldSnapshots = 0,
-            LogEntriesForSlowFollowers = 500,
-            HeartbeatTick = 1,
-            ElectionTick = 10,
-        },
-        Dispatcher = new DispatcherConfig { HeartbeatPeriod = Duration.FromTimeSpan(SwarmDefaults.HeartbeatPeriod) },
-        CaConfig = new CAConfig { NodeCertExpiry = Duration.FromTimeSpan(SwarmDefaults.NodeCertificateExpiry) },
-        TaskDefaults = new TaskDefaults(),
-        EncryptionConfig = new EncryptionConfig(),
-    };
+            Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
+            Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = SwarmDefaults.TaskHistoryRetentionLimit },
+            Raft = new RaftConfig
+            {
+                SnapshotInterval = 10_000,
+                KeepOldSnapshots = 0,
+                LogEntriesForSlowFollowers = 500,
+                HeartbeatTick = 1,
+                ElectionTick = 10,
+            },
+            Dispatcher = new DispatcherConfig { HeartbeatPeriod = Duration.FromTimeSpan(SwarmDefaults.HeartbeatPeriod) },
+            CaConfig = new CAConfig { NodeCertExpiry = Duration.FromTimeSpan(SwarmDefaults.NodeCertificateExpiry) },
+            TaskDefaults = new TaskDefaults(),
+            EncryptionConfig = new EncryptionConfig(),
+        };
 
     /// <summary>The initial spec of the cluster. Default: <see cref="DefaultSpec"/>.</summary>
     public ClusterSpec Spec { get; init; } = DefaultSpec;
@@ -144,42 +145,44 @@ public sealed class ClusterBootstrap
         }
     }
 
-    private Cluster NewCluster() => new()
-    {
-        Id = ClusterId,
-        Spec = UnlockKey is null ? Spec : Spec.WithEncryptionConfig(new EncryptionConfig { AutoLockManagers = true }),
-        UnlockKeys = { UnlockKey is null ? [] : [ClusterKeys.ToMessage(UnlockKey)] },
-        RootCa = new RootCA
+    private Cluster NewCluster() =>
+        new()
         {
-            CaKey = Ca.KeyPem,
-            CaCert = Ca.CertificatePem,
-            CaCertHash = Ca.Digest,
-            JoinTokens = new JoinTokens { Worker = WorkerToken.Text, Manager = ManagerToken.Text },
-        },
-        DefaultAddressPool = { AddressPools },
-        SubnetSize = (uint)SubnetSize,
-        VXLANUDPPort = (uint)DataPathPort,
-    };
+            Id = ClusterId,
+            Spec = UnlockKey is null ? Spec : Spec.WithEncryptionConfig(new EncryptionConfig { AutoLockManagers = true }),
+            UnlockKeys = { UnlockKey is null ? [] : [ClusterKeys.ToMessage(UnlockKey)] },
+            RootCa = new RootCA
+            {
+                CaKey = Ca.KeyPem,
+                CaCert = Ca.CertificatePem,
+                CaCertHash = Ca.Digest,
+                JoinTokens = new JoinTokens { Worker = WorkerToken.Text, Manager = ManagerToken.Text },
+            },
+            DefaultAddressPool = { AddressPools },
+            SubnetSize = (uint)SubnetSize,
+            VXLANUDPPort = (uint)DataPathPort,
+        };
 
-    private Node NewNode() => new()
-    {
-        Id = Node.NodeId,
-        Role = NodeRole.Manager,
-        Spec = new NodeSpec
+    private Node NewNode() =>
+        new()
         {
-            Annotations = new Annotations(),
-            DesiredRole = NodeRole.Manager,
-            Membership = NodeSpec.Types.Membership.Accepted,
-            Availability = Availability,
-        },
-        Status = new NodeStatus { State = NodeStatus.Types.State.Unknown },
-        Certificate = new Certificate
-        {
+            Id = Node.NodeId,
             Role = NodeRole.Manager,
-            Cn = Node.NodeId,
-            Certificate_ = Node.Pair.CertificatePem,
-            Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued },
-        },
-        VXLANUDPPort = (uint)DataPathPort,
-    };
+            Spec = new NodeSpec
+            {
+                Annotations = new Annotations(),
+                DesiredRole = NodeRole.Manager,
+                Membership = NodeSpec.Types.Membership.Accepted,
+                Availability = Availability,
+            },
+            Status = new NodeStatus { State = NodeStatus.Types.State.Unknown },
+            Certificate = new Certificate
+            {
+                Role = NodeRole.Manager,
+                Cn = Node.NodeId,
+                Certificate_ = Node.Pair.CertificatePem,
+                Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued },
+            },
+            VXLANUDPPort = (uint)DataPathPort,
+        };
 }

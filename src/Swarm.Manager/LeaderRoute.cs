@@ -37,7 +37,11 @@ internal sealed class LeaderRoute : IAsyncDisposable
     public bool IsLocal => _connection is null;
 
     /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
-    public bool ServesAllNodes { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+    public bool ServesAllNodes
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
 
     public CallInvoker Invoker => _connection!.Invoker;
 

@@ -22,7 +22,8 @@ internal sealed record ManagerContext(
     StartStopList Parts,
     IMailboxFactory Mailboxes,
     SeededRandom Random,
-    ILoggerFactory Loggers);
+    ILoggerFactory Loggers
+);
 
 /// <summary>
 /// Everything that starts and stops with a manager. The items start, and later stop, in the order in which they were added. So connections

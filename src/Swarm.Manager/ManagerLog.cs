@@ -14,7 +14,8 @@ internal static partial class ManagerLog
     [LoggerMessage(
         EventId = 202,
         Level = LogLevel.Error,
-        Message = "The initial cluster data could not be written to the store. Restart this manager to try again")]
+        Message = "The initial cluster data could not be written to the store. Restart this manager to try again"
+    )]
     public static partial void BootstrapFailed(ILogger logger, Exception error);
 
     [LoggerMessage(EventId = 215, Level = LogLevel.Error, Message = "A reactor of the host program failed. It starts again in {Wait}")]

@@ -12,7 +12,12 @@ namespace Swarm.Manager;
 /// </param>
 /// <param name="RaftId">The Raft id of the manager. 0 without a replicated log.</param>
 public sealed record ManagerMember(
-    string NodeId, string Addr, bool IsLeader, RaftMemberStatus.Types.Reachability Reachability, ulong RaftId = 0)
+    string NodeId,
+    string Addr,
+    bool IsLeader,
+    RaftMemberStatus.Types.Reachability Reachability,
+    ulong RaftId = 0
+)
 {
     /// <summary>True if the manager is still joining. Then it cannot vote, and does not count for the majority.</summary>
     public bool IsLearner { get; init; }

@@ -39,13 +39,15 @@ public sealed class ManagerStatusList
         ManagerMember? member = _members.FirstOrDefault(member => member.NodeId == node.Id);
         return member is null
             ? node
-            : node.WithManagerStatus(new ManagerStatus
-            {
-                RaftId = member.RaftId,
-                Addr = member.Addr,
-                Leader = member.IsLeader,
-                Reachability = member.Reachability,
-            });
+            : node.WithManagerStatus(
+                new ManagerStatus
+                {
+                    RaftId = member.RaftId,
+                    Addr = member.Addr,
+                    Leader = member.IsLeader,
+                    Reachability = member.Reachability,
+                }
+            );
     }
 
     /// <summary>Converts the list to the form that workers receive.</summary>
@@ -53,10 +55,13 @@ public sealed class ManagerStatusList
     internal IReadOnlyList<WeightedPeer> ToPeers()
     {
         const int Weight = 10;
-        return [.. _members.Select(member => new WeightedPeer
-        {
-            Peer = new Api.Peer { NodeId = member.NodeId, Addr = member.Addr },
-            Weight = Weight,
-        })];
+        return
+        [
+            .. _members.Select(member => new WeightedPeer
+            {
+                Peer = new Api.Peer { NodeId = member.NodeId, Addr = member.Addr },
+                Weight = Weight,
+            }),
+        ];
     }
 }

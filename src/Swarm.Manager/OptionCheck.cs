@@ -11,7 +11,9 @@ internal static class OptionCheck
         if (value < min)
         {
             throw new ArgumentException(
-                string.Create(CultureInfo.InvariantCulture, $"{name} must be at least {min}, but it is {value}."), name);
+                string.Create(CultureInfo.InvariantCulture, $"{name} must be at least {min}, but it is {value}."),
+                name
+            );
         }
     }
 
@@ -20,7 +22,9 @@ internal static class OptionCheck
         if (!(value >= min && value <= max))
         {
             throw new ArgumentException(
-                string.Create(CultureInfo.InvariantCulture, $"{name} must be from {min} to {max}, but it is {value}."), name);
+                string.Create(CultureInfo.InvariantCulture, $"{name} must be from {min} to {max}, but it is {value}."),
+                name
+            );
         }
     }
 

@@ -15,8 +15,15 @@ internal static class ReservedKinds
 {
     private static readonly string[] Kinds =
     [
-        ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind, ScalingRecords.Kind,
-        ChangeRecords.Kind, HostRecords.Kind,
+        ClientRecords.Kind,
+        LeaseObjects.Kind,
+        FormerRoots.Kind,
+        ServiceRevisions.Kind,
+        RebalanceRequests.Kind,
+        JobRequests.Kind,
+        ScalingRecords.Kind,
+        ChangeRecords.Kind,
+        HostRecords.Kind,
     ];
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
@@ -25,5 +32,10 @@ internal static class ReservedKinds
 
     /// <summary>Checks whether an object belongs to a reserved kind.</summary>
     /// <returns>True for the extension that defines the kind, and for its resources.</returns>
-    public static bool Contains(IStoreObject o) => Contains(o is Resource resource ? resource.Kind : o is Extension ? o.Name : "");
+    public static bool Contains(IStoreObject o) =>
+        Contains(
+            o is Resource resource ? resource.Kind
+            : o is Extension ? o.Name
+            : ""
+        );
 }

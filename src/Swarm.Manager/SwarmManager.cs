@@ -61,7 +61,8 @@ public sealed class SwarmManager : IAsyncDisposable
         IIdGenerator ids,
         CertificateIssuer issuer,
         ulong seed,
-        ILoggerFactory? loggers = null)
+        ILoggerFactory? loggers = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(log);
@@ -75,7 +76,15 @@ public sealed class SwarmManager : IAsyncDisposable
         Func<IController>[] controllers = [.. OrchestrationControllers.Default(options.PlacementPlugins), .. options.Controllers];
         Writer = new StoreWriter(options.Store, log.Writes, controllers, Box("store"), random.NextUInt64(), Log<StoreWriter>());
         _dispatcher = new DispatcherService(
-            Writer, options.Dispatcher, Box("dispatcher"), nodeId, options.AdvertiseAddress, ids, random.NextUInt64(), Log<DispatcherService>());
+            Writer,
+            options.Dispatcher,
+            Box("dispatcher"),
+            nodeId,
+            options.AdvertiseAddress,
+            ids,
+            random.NextUInt64(),
+            Log<DispatcherService>()
+        );
         _group = log.Connect(new ManagerContext(options, nodeId, Writer, ManagerStatuses, _parts, mailboxes, random, loggers));
         options.Ca.AcceptManagers |= _group.CanChange;
         (TimeProvider time, IExternalAuthority? external) = (_mailbox.Time, options.ExternalAuthority);
@@ -87,7 +96,9 @@ public sealed class SwarmManager : IAsyncDisposable
         _parts.Add(new RootRotationManager(Writer, options.Ca, issuer, ManagerStatuses, Box("roots"), Log<RootRotationManager>()));
         _parts.Add(new NetworkKeyManager(Writer, issuer, Box("network-keys"), Log<NetworkKeyManager>()));
         var logBroker = _parts.Add(new LogBrokerService(Writer, options.LogBroker, Box("logs"), ids, Log<LogBrokerService>()));
-        var requests = _parts.Add(new NodeRequestsService(Writer, options.NodeRequests, Box("node-requests"), ids, Log<NodeRequestsService>()));
+        var requests = _parts.Add(
+            new NodeRequestsService(Writer, options.NodeRequests, Box("node-requests"), ids, Log<NodeRequestsService>())
+        );
         var scaling = _parts.Add(new ScalingService(Writer, requests.SetScaledServices, Box("scaling"), Log<ScalingService>()));
         var watch = _parts.Add(new WatchService(Writer, Box("watch"), read: read));
         _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
@@ -117,36 +128,53 @@ public sealed class SwarmManager : IAsyncDisposable
         var controlLimits = new ControlServiceOptions { CanChangeManagers = _group.CanChange };
         PlacementOptions placement = new PlacementOptions().WithPlugins(options.PlacementPlugins);
         string[] features =
-            [NodeShutdown.Feature, BackupService.Feature, ClientsService.Feature, NetworksService.Feature, .. _group.Features, .. options.Features];
-        LocalServices = _group.ToLocalServices(new SecuredServices(this,
         [
-            Dispatcher.BindService(_dispatcher),
-            _dispatcher.UseGroup(_group),
-            CA.BindService(new CaService(Writer)),
-            NodeCA.BindService(nodeCa),
-            LogBroker.BindService(logBroker),
-            Logs.BindService(new LogsService(logBroker)),
-            Ext.NodeRequests.BindService(requests),
-            Ext.Exec.BindService(new ExecService(requests)),
-            Ext.Usage.BindService(new UsageService(requests)),
-            Ext.Scaling.BindService(scaling),
-            Ext.Images.BindService(new ImagesService(requests)),
-            Control.BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time)).With(new TraceFilter(time)),
-            ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),
-            Api.Health.BindService(_health),
-            Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
-            Api.Watch.BindService(watch),
-            Ext.Backup.BindService(new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())),
-            Ext.Clients.BindService(new ClientsService(Writer, issuer, time, ManagerStatuses, read, Log<ClientsService>(), external)),
-            Ext.Gateways.BindService(gateways),
-            Ext.Jobs.BindService(new JobService(Writer, read)),
-            Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
-            Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
-            Ext.Leases.BindService(new LeaseService(Writer, Box("leases"), read)),
-            _networks.Bind(),
-            Ext.Peer.BindService(new PeerService(Version, features) { NodeId = nodeId }),
-            .. options.Services,
-        ]));
+            NodeShutdown.Feature,
+            BackupService.Feature,
+            ClientsService.Feature,
+            NetworksService.Feature,
+            .. _group.Features,
+            .. options.Features,
+        ];
+        LocalServices = _group.ToLocalServices(
+            new SecuredServices(
+                this,
+                [
+                    Dispatcher.BindService(_dispatcher),
+                    _dispatcher.UseGroup(_group),
+                    CA.BindService(new CaService(Writer)),
+                    NodeCA.BindService(nodeCa),
+                    LogBroker.BindService(logBroker),
+                    Logs.BindService(new LogsService(logBroker)),
+                    Ext.NodeRequests.BindService(requests),
+                    Ext.Exec.BindService(new ExecService(requests)),
+                    Ext.Usage.BindService(new UsageService(requests)),
+                    Ext.Scaling.BindService(scaling),
+                    Ext.Images.BindService(new ImagesService(requests)),
+                    Control
+                        .BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time))
+                        .With(new TraceFilter(time)),
+                    ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),
+                    Api.Health.BindService(_health),
+                    Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
+                    Api.Watch.BindService(watch),
+                    Ext.Backup.BindService(
+                        new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())
+                    ),
+                    Ext.Clients.BindService(
+                        new ClientsService(Writer, issuer, time, ManagerStatuses, read, Log<ClientsService>(), external)
+                    ),
+                    Ext.Gateways.BindService(gateways),
+                    Ext.Jobs.BindService(new JobService(Writer, read)),
+                    Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
+                    Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
+                    Ext.Leases.BindService(new LeaseService(Writer, Box("leases"), read)),
+                    _networks.Bind(),
+                    Ext.Peer.BindService(new PeerService(Version, features) { NodeId = nodeId }),
+                    .. options.Services,
+                ]
+            )
+        );
         RemoteServices = _group.ToRemoteServices(LocalServices);
 
         Mailbox Box(string name) => mailboxes.Create(name);

@@ -93,7 +93,8 @@ public sealed class SwarmManagerOptions
         if (AdvertiseAddress.Length == 0)
         {
             throw new ArgumentException(
-                $"{nameof(AdvertiseAddress)} is empty. Set it to the HOST:PORT at which other nodes reach this manager.");
+                $"{nameof(AdvertiseAddress)} is empty. Set it to the HOST:PORT at which other nodes reach this manager."
+            );
         }
 
         Store.Validate();

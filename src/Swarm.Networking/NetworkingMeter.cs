@@ -15,19 +15,36 @@ internal static class NetworkingMeter
     private static readonly Meter Meter = new(NetworkingTelemetry.MeterName);
 
     private static readonly Histogram<double> ReconcileDuration = Meter.CreateHistogram(
-        "swarm.networking.reconcile.duration", "s", "Time to compare the desired state with the kernel and to change it", null, Durations);
+        "swarm.networking.reconcile.duration",
+        "s",
+        "Time to compare the desired state with the kernel and to change it",
+        null,
+        Durations
+    );
 
-    private static readonly Counter<long> Changes =
-        Meter.CreateCounter<long>("swarm.networking.changes", "{change}", "Changes of the kernel's configuration");
+    private static readonly Counter<long> Changes = Meter.CreateCounter<long>(
+        "swarm.networking.changes",
+        "{change}",
+        "Changes of the kernel's configuration"
+    );
 
-    private static readonly Counter<long> Failures =
-        Meter.CreateCounter<long>("swarm.networking.failures", "{failure}", "Changes that the kernel rejected; they are tried again");
+    private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
+        "swarm.networking.failures",
+        "{failure}",
+        "Changes that the kernel rejected; they are tried again"
+    );
 
-    private static readonly Counter<long> Queries =
-        Meter.CreateCounter<long>("swarm.networking.dns.queries", "{query}", "DNS queries of tasks");
+    private static readonly Counter<long> Queries = Meter.CreateCounter<long>(
+        "swarm.networking.dns.queries",
+        "{query}",
+        "DNS queries of tasks"
+    );
 
     private static readonly Counter<long> UnresolvedQueries = Meter.CreateCounter<long>(
-        "swarm.networking.dns.unresolved", "{query}", "Forwarded DNS queries that no upstream server could resolve");
+        "swarm.networking.dns.unresolved",
+        "{query}",
+        "Forwarded DNS queries that no upstream server could resolve"
+    );
 
     /// <summary>Records a comparison with the kernel.</summary>
     public static void RecordReconcile(TimeSpan duration, NetworkingReport report)

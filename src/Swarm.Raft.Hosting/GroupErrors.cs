@@ -7,10 +7,11 @@ namespace Swarm.Raft.Hosting;
 internal static class GroupErrors
 {
     /// <summary>Returns what the user must do after an error that stopped a member.</summary>
-    internal static string GetAdvice(Exception failure, string directory) => failure is RaftStateException
-        ? $"If a majority of the other members is healthy, delete the directory '{directory}' and start this program again. " +
-            "It then returns as a new member and receives the state."
-        : "Correct the cause, then start this program again.";
+    internal static string GetAdvice(Exception failure, string directory) =>
+        failure is RaftStateException
+            ? $"If a majority of the other members is healthy, delete the directory '{directory}' and start this program again. "
+                + "It then returns as a new member and receives the state."
+            : "Correct the cause, then start this program again.";
 
     /// <summary>Says why a member with an empty directory has not started yet, and what to do.</summary>
     internal static string DescribeStart(RaftGroupOptions options, MemberStart start)
@@ -29,8 +30,8 @@ internal static class GroupErrors
 
         if (group.Length == 0 && (start.Record.KnowsGroup || start.Reports.Values.Any(static r => r.Record.KnowsGroup)))
         {
-            return "A group with data responded before, but does not respond now. Start the programs of its members. " +
-                "If its data is lost, stop all programs, delete the directories of all members, and start the programs again.";
+            return "A group with data responded before, but does not respond now. Start the programs of its members. "
+                + "If its data is lost, stop all programs, delete the directories of all members, and start the programs again.";
         }
 
         if (start.Missing.Count == 0 && group.Length == 0)
@@ -39,10 +40,10 @@ internal static class GroupErrors
         }
 
         return group.Length > 0
-            ? $"The group exists, but member {options.Id} was removed from it. To add this program again, start it with a new id, " +
-                "an empty directory and Join = true, and call AddMemberAsync on another member."
-            : "The first start of a group needs all its members once. These did not respond yet: " +
-                $"{string.Join(", ", start.Missing.Select(id => $"{id} ({options.Members[id]})"))}. Start their programs, or check the network.";
+            ? $"The group exists, but member {options.Id} was removed from it. To add this program again, start it with a new id, "
+                + "an empty directory and Join = true, and call AddMemberAsync on another member."
+            : "The first start of a group needs all its members once. These did not respond yet: "
+                + $"{string.Join(", ", start.Missing.Select(id => $"{id} ({options.Members[id]})"))}. Start their programs, or check the network.";
     }
 
     /// <summary>Describes a group that cannot have a leader again.</summary>
@@ -54,16 +55,24 @@ internal static class GroupErrors
         MemberReport best = MemberReport.FindLatest(reports);
         ulong[] silent =
         [
-            .. reports.MaxBy(static r => r.Applied)!.Members.Where(static m => m.CanVote).Select(static m => m.Id)
-                .Except(lost).Except(reports.Select(static r => r.Record.Id)),
+            .. reports
+                .MaxBy(static r => r.Applied)!
+                .Members.Where(static m => m.CanVote)
+                .Select(static m => m.Id)
+                .Except(lost)
+                .Except(reports.Select(static r => r.Record.Id)),
         ];
-        return $"The Raft group '{group}' has stopped: the directories of the members {string.Join(", ", lost)} were lost, " +
-            "and the others are no majority. " +
-            (silent.Length == 0 ? "" : $"First start the programs of the members {string.Join(", ", silent)}, which can have later entries. ") +
-            "If one of the lost directories still exists, put it back and start its program again. " +
-            $"Otherwise, start the program of member {best.ConfiguredId}, which has the latest state, " +
-            $"with ForceNewGroup = \"{best.Record.History.ToString("x", CultureInfo.InvariantCulture)}\". " +
-            "Then add the other members again with new ids.";
+        return $"The Raft group '{group}' has stopped: the directories of the members {string.Join(", ", lost)} were lost, "
+            + "and the others are no majority. "
+            + (
+                silent.Length == 0
+                    ? ""
+                    : $"First start the programs of the members {string.Join(", ", silent)}, which can have later entries. "
+            )
+            + "If one of the lost directories still exists, put it back and start its program again. "
+            + $"Otherwise, start the program of member {best.ConfiguredId}, which has the latest state, "
+            + $"with ForceNewGroup = \"{best.Record.History.ToString("x", CultureInfo.InvariantCulture)}\". "
+            + "Then add the other members again with new ids.";
     }
 
     /// <summary>Describes a group without a leader.</summary>

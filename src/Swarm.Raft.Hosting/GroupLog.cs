@@ -9,32 +9,53 @@ namespace Swarm.Raft.Hosting;
 /// </summary>
 internal static partial class GroupLog
 {
-    [LoggerMessage(EventId = 801, Level = LogLevel.Information, Message = "Member {Member} of the Raft group {Group} has started in {Directory}")]
+    [LoggerMessage(
+        EventId = 801,
+        Level = LogLevel.Information,
+        Message = "Member {Member} of the Raft group {Group} has started in {Directory}"
+    )]
     public static partial void MemberStarted(ILogger logger, ulong member, string group, string directory);
 
-    [LoggerMessage(EventId = 802, Level = LogLevel.Information, Message = "Member {Leader} is the leader of the Raft group {Group} in term {Term}")]
+    [LoggerMessage(
+        EventId = 802,
+        Level = LogLevel.Information,
+        Message = "Member {Leader} is the leader of the Raft group {Group} in term {Term}"
+    )]
     public static partial void LeaderElected(ILogger logger, ulong leader, string group, ulong term);
 
     [LoggerMessage(EventId = 803, Level = LogLevel.Information, Message = "The Raft group {Group} has no known leader in term {Term}")]
     public static partial void LeaderUnknown(ILogger logger, string group, ulong term);
 
-    [LoggerMessage(EventId = 804, Level = LogLevel.Critical,
-        Message = "Member {Member} of the Raft group {Group} has stopped: {Reason}. {Advice}")]
+    [LoggerMessage(
+        EventId = 804,
+        Level = LogLevel.Critical,
+        Message = "Member {Member} of the Raft group {Group} has stopped: {Reason}. {Advice}"
+    )]
     public static partial void MemberFailed(ILogger logger, ulong member, string group, string reason, string advice, Exception? error);
 
     [LoggerMessage(EventId = 805, Level = LogLevel.Warning, Message = "Raft group {Group}: {Problem}")]
     public static partial void ConnectionProblem(ILogger logger, string group, string problem);
 
-    [LoggerMessage(EventId = 806, Level = LogLevel.Warning,
-        Message = "Member {Member} was removed from the Raft group {Group}. This program no longer receives changes")]
+    [LoggerMessage(
+        EventId = 806,
+        Level = LogLevel.Warning,
+        Message = "Member {Member} was removed from the Raft group {Group}. This program no longer receives changes"
+    )]
     public static partial void MemberRemoved(ILogger logger, ulong member, string group);
 
-    [LoggerMessage(EventId = 807, Level = LogLevel.Warning, Message = "Member {Member} of the Raft group {Group} has an empty directory. {Reason}")]
+    [LoggerMessage(
+        EventId = 807,
+        Level = LogLevel.Warning,
+        Message = "Member {Member} of the Raft group {Group} has an empty directory. {Reason}"
+    )]
     public static partial void MemberWaits(ILogger logger, ulong member, string group, string reason);
 
-    [LoggerMessage(EventId = 808, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 808,
+        Level = LogLevel.Warning,
         Message = "The directory {Directory} of member {Member} of the Raft group {Group} was lost. "
-            + "This program returns as member {NewMember} and receives the state from the other members")]
+            + "This program returns as member {NewMember} and receives the state from the other members"
+    )]
     public static partial void DirectoryLost(ILogger logger, string directory, ulong member, string group, ulong newMember);
 
     [LoggerMessage(EventId = 810, Level = LogLevel.Warning, Message = "Raft group {Group}: {Loss}")]

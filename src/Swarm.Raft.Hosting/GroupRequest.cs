@@ -26,7 +26,7 @@ internal static class GroupRequest
 
     internal static byte[] EncodeResult(ulong index, byte[] result) => Encode(Ok, index, result);
 
-    internal static byte[] EncodeError(RaftException error) => 
+    internal static byte[] EncodeError(RaftException error) =>
         Encode((byte)((byte)error.Code + 1), error.Leader, Encoding.UTF8.GetBytes(error.Message));
 
     internal static byte[] EncodeError(string message) => Encode(Failed, 0, Encoding.UTF8.GetBytes(message));
@@ -76,8 +76,14 @@ internal readonly record struct ReplaceRequest(ulong Id, ulong ConfiguredId, str
     }
 
     /// <exception cref="InvalidOperationException">The data is too short.</exception>
-    internal static ReplaceRequest Decode(ReadOnlySpan<byte> data) => data.Length < HeadBytes
-        ? throw new InvalidOperationException("The request to replace a member is incomplete. Use the same version of Swarm.Raft.Hosting on all members.")
-        : new ReplaceRequest(
-            BinaryPrimitives.ReadUInt64LittleEndian(data), BinaryPrimitives.ReadUInt64LittleEndian(data[8..]), Encoding.UTF8.GetString(data[HeadBytes..]));
+    internal static ReplaceRequest Decode(ReadOnlySpan<byte> data) =>
+        data.Length < HeadBytes
+            ? throw new InvalidOperationException(
+                "The request to replace a member is incomplete. Use the same version of Swarm.Raft.Hosting on all members."
+            )
+            : new ReplaceRequest(
+                BinaryPrimitives.ReadUInt64LittleEndian(data),
+                BinaryPrimitives.ReadUInt64LittleEndian(data[8..]),
+                Encoding.UTF8.GetString(data[HeadBytes..])
+            );
 }

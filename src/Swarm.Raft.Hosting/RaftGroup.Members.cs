@@ -28,14 +28,18 @@ public sealed partial class RaftGroup
         if (!_options.Members.ContainsKey(_options.Id))
         {
             throw new InvalidOperationException(
-                $"The Raft group '{Name}' has no port for other members. Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{_options.Id}] to the " +
-                "address of this member, and start this program again.");
+                $"The Raft group '{Name}' has no port for other members. Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{_options.Id}] to the "
+                    + "address of this member, and start this program again."
+            );
         }
 
         await ReadBarrierAsync(cancellationToken);
         if (_machine.Addresses.IsRemoved(id))
         {
-            throw new ArgumentException($"member {id} was removed from the group, and its id must not be used again. Use a new id and an empty directory.", nameof(id));
+            throw new ArgumentException(
+                $"member {id} was removed from the group, and its id must not be used again. Use a new id and an empty directory.",
+                nameof(id)
+            );
         }
 
         if (!Members.ContainsKey(id))
@@ -82,11 +86,17 @@ public sealed partial class RaftGroup
             byte[] change = new ConfChange(ConfChangeType.RemoveNode, id).Encode();
             await ExecuteAsync(GroupRequestKind.ChangeMember, change, cancellationToken, waitForState: id != Id);
         }
-        else if (addresses.IsRemoved(id) && _options.Members.TryGetValue(id, out string? address)
-            && addresses.Members.FirstOrDefault(m => m.Value == address).Key is var now && MemberStart.IsReplacement(now))
+        else if (
+            addresses.IsRemoved(id)
+            && _options.Members.TryGetValue(id, out string? address)
+            && addresses.Members.FirstOrDefault(m => m.Value == address).Key is var now
+            && MemberStart.IsReplacement(now)
+        )
         {
             throw new ArgumentException(
-                $"member {id} lost its directory, and its program returned as member {now}. To remove this program, remove member {now}.", nameof(id));
+                $"member {id} lost its directory, and its program returned as member {now}. To remove this program, remove member {now}.",
+                nameof(id)
+            );
         }
         else if (!addresses.IsRemoved(id))
         {
@@ -99,41 +109,57 @@ public sealed partial class RaftGroup
     private async Task<object?> ChangeMemberAsync(RaftNode node, ConfChange change, CancellationToken stop)
     {
         RaftStatus status = await GetLeaderStatusAsync(node);
-        if (change.Type == ConfChangeType.AddNode && status.Configuration.IsLearner(change.NodeId) && !MembershipRules.CanVote(status, change.NodeId))
+        if (
+            change.Type == ConfChangeType.AddNode
+            && status.Configuration.IsLearner(change.NodeId)
+            && !MembershipRules.CanVote(status, change.NodeId)
+        )
         {
             throw new RaftException(
-                $"Member {change.NodeId} has not received the state yet. Check that its program runs.", RaftErrorCode.ChangeNotAllowed, node.Id);
+                $"Member {change.NodeId} has not received the state yet. Check that its program runs.",
+                RaftErrorCode.ChangeNotAllowed,
+                node.Id
+            );
         }
 
         if (change.Type == ConfChangeType.RemoveNode && change.NodeId == node.Id)
         {
             if (MembershipRules.IsLastVoter(status, node.Id))
             {
-                throw new InvalidOperationException($"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first.");
+                throw new InvalidOperationException(
+                    $"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first."
+                );
             }
 
             // The next leader removes this member. If no other member is active now, the caller tries again.
             StartTransfer(node, status);
             throw new RaftException(
-                $"Member {node.Id} is the leader, and no other member could replace it in time. Try again later.", RaftErrorCode.Busy, node.Id);
+                $"Member {node.Id} is the leader, and no other member could replace it in time. Try again later.",
+                RaftErrorCode.Busy,
+                node.Id
+            );
         }
 
         ulong[] voters = MembershipRules.VotersAfter(status, change.Type, change.NodeId);
-        bool keepsMajority = voters.Length == status.Configuration.Voters.Count
+        bool keepsMajority =
+            voters.Length == status.Configuration.Voters.Count
             || await node.IsStoredByMajorityAsync(voters, ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index);
         if (change.Type != ConfChangeType.RemoveNode && _machine.Addresses.IsRemoved(change.NodeId))
         {
             // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
             // would try forever.
             throw new InvalidOperationException(
-                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory.");
+                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory."
+            );
         }
 
         if (!keepsMajority)
         {
             throw new RaftException(
                 $"After this change, too few of the members {string.Join(", ", voters)} would be reachable for a majority. First start their programs.",
-                RaftErrorCode.ChangeNotAllowed, node.Id);
+                RaftErrorCode.ChangeNotAllowed,
+                node.Id
+            );
         }
 
         return await node.ChangeMembersAsync(change, stop);
@@ -142,7 +168,9 @@ public sealed partial class RaftGroup
     private static async Task<RaftStatus> GetLeaderStatusAsync(RaftNode node)
     {
         RaftStatus status = await node.GetStatusAsync();
-        return status.SoftState.Role == RaftRole.Leader ? status : throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
+        return status.SoftState.Role == RaftRole.Leader
+            ? status
+            : throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
     }
 
     /// <summary>Transfers the leadership to the voter with the most entries. Returns false if no other voter is active.</summary>
@@ -183,15 +211,23 @@ public sealed partial class RaftGroup
     /// <summary>Stores the address of this member in the log, if it has changed since the last start.</summary>
     private async void PublishAddress()
     {
-        if (!_options.Members.TryGetValue(_options.Id, out string? address) || !Members.TryGetValue(Id, out string? known) || known == address
-            || Interlocked.Exchange(ref _publishing, 1) != 0)
+        if (
+            !_options.Members.TryGetValue(_options.Id, out string? address)
+            || !Members.TryGetValue(Id, out string? known)
+            || known == address
+            || Interlocked.Exchange(ref _publishing, 1) != 0
+        )
         {
             return;
         }
 
         try
         {
-            await ExecuteAsync(GroupRequestKind.ChangeMember, RaftAddresses.CreateChange(ConfChangeType.UpdateNode, Id, address).Encode(), default);
+            await ExecuteAsync(
+                GroupRequestKind.ChangeMember,
+                RaftAddresses.CreateChange(ConfChangeType.UpdateNode, Id, address).Encode(),
+                default
+            );
         }
         catch (Exception e) when (e is RaftException or InvalidOperationException or OperationCanceledException)
         {

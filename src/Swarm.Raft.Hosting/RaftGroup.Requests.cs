@@ -34,13 +34,15 @@ public sealed partial class RaftGroup
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>A task that ends when the state can be read.</returns>
     /// <exception cref="RaftException">There is no leader, or the member has stopped.</exception>
-    public Task ReadBarrierAsync(CancellationToken cancellationToken = default) => RetryAsync(
-        async node =>
-        {
-            await node.ReadBarrierAsync(cancellationToken);
-            return true;
-        },
-        cancellationToken);
+    public Task ReadBarrierAsync(CancellationToken cancellationToken = default) =>
+        RetryAsync(
+            async node =>
+            {
+                await node.ReadBarrierAsync(cancellationToken);
+                return true;
+            },
+            cancellationToken
+        );
 
     /// <summary>
     /// Reads the state after all commands that were acknowledged on any member before this call. No command is applied during the read.
@@ -59,7 +61,10 @@ public sealed partial class RaftGroup
         ArgumentNullException.ThrowIfNull(read);
         if (StateMachine is not TState state)
         {
-            throw new ArgumentException($"the state machine of the group '{Name}' is a {StateMachine.GetType()}, not a {typeof(TState)}.", nameof(read));
+            throw new ArgumentException(
+                $"the state machine of the group '{Name}' is a {StateMachine.GetType()}, not a {typeof(TState)}.",
+                nameof(read)
+            );
         }
 
         await ReadBarrierAsync(cancellationToken);
@@ -67,30 +72,31 @@ public sealed partial class RaftGroup
     }
 
     /// <summary>Executes a request on the leader, and repeats it as long as it certainly had no effect.</summary>
-    private Task<byte[]> ExecuteAsync(
-        GroupRequestKind kind, ReadOnlyMemory<byte> data, CancellationToken stop, bool waitForState = true) => RetryAsync(
-        async node =>
-        {
-            ulong leader = node.Leader;
-            if (leader == Id || leader == 0)
+    private Task<byte[]> ExecuteAsync(GroupRequestKind kind, ReadOnlyMemory<byte> data, CancellationToken stop, bool waitForState = true) =>
+        RetryAsync(
+            async node =>
             {
-                return (await ExecuteHereAsync(node, kind, data, stop)).Result;
-            }
+                ulong leader = node.Leader;
+                if (leader == Id || leader == 0)
+                {
+                    return (await ExecuteHereAsync(node, kind, data, stop)).Result;
+                }
 
-            ReadOnlyMemory<byte> response = await _transport!.RequestAsync(leader, GroupRequest.Encode(kind, data), stop);
-            (ulong index, byte[] result) = GroupRequest.Decode(response.Span);
-            try
-            {
-                await _machine.WaitForAsync(waitForState ? index : 0).WaitAsync(_options.RequestTimeout, stop);
-            }
-            catch (TimeoutException)
-            {
-                // The command was executed, but this member is far behind.
-            }
+                ReadOnlyMemory<byte> response = await _transport!.RequestAsync(leader, GroupRequest.Encode(kind, data), stop);
+                (ulong index, byte[] result) = GroupRequest.Decode(response.Span);
+                try
+                {
+                    await _machine.WaitForAsync(waitForState ? index : 0).WaitAsync(_options.RequestTimeout, stop);
+                }
+                catch (TimeoutException)
+                {
+                    // The command was executed, but this member is far behind.
+                }
 
-            return result;
-        },
-        stop);
+                return result;
+            },
+            stop
+        );
 
     private async Task<T> RetryAsync<T>(Func<RaftNode, Task<T>> execute, CancellationToken stop)
     {
@@ -105,7 +111,11 @@ public sealed partial class RaftGroup
             catch (RaftException e) when (e.Code == RaftErrorCode.Stopped && _failure is { } failure)
             {
                 throw new RaftException(
-                    $"This member of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GroupErrors.GetAdvice(failure, _options.Directory)}", e.Code, 0, failure);
+                    $"This member of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GroupErrors.GetAdvice(failure, _options.Directory)}",
+                    e.Code,
+                    0,
+                    failure
+                );
             }
             catch (RaftException e) when (IsWithoutEffect(e.Code) && !limit.IsCancellationRequested)
             {
@@ -114,7 +124,11 @@ public sealed partial class RaftGroup
             catch (RaftException e) when (e is { Code: RaftErrorCode.NotLeader, Leader: 0 })
             {
                 throw new RaftException(
-                    _lostMajority ?? GroupErrors.DescribeNoLeader(Name, Members.Keys, _transport!.GetUnreachableMembers()), e.Code, 0, e);
+                    _lostMajority ?? GroupErrors.DescribeNoLeader(Name, Members.Keys, _transport!.GetUnreachableMembers()),
+                    e.Code,
+                    0,
+                    e
+                );
             }
             catch (IOException) when (!limit.IsCancellationRequested)
             {
@@ -124,7 +138,10 @@ public sealed partial class RaftGroup
             {
                 throw new RaftException(
                     $"The leader of the Raft group '{Name}' is member {node.Leader}, but this member cannot reach it: {e.Message}",
-                    RaftErrorCode.NotLeader, node.Leader, e);
+                    RaftErrorCode.NotLeader,
+                    node.Leader,
+                    e
+                );
             }
 
             await Task.Delay(RetryDelay, stop);
@@ -139,7 +156,12 @@ public sealed partial class RaftGroup
         }
         catch (TimeoutException e) when (_start is not null)
         {
-            throw new RaftException(_lostMajority ?? $"The Raft group '{Name}' cannot be used yet. {DescribeStart()}", RaftErrorCode.NotLeader, 0, e);
+            throw new RaftException(
+                _lostMajority ?? $"The Raft group '{Name}' cannot be used yet. {DescribeStart()}",
+                RaftErrorCode.NotLeader,
+                0,
+                e
+            );
         }
         catch (TimeoutException e)
         {
@@ -151,7 +173,11 @@ public sealed partial class RaftGroup
         code is RaftErrorCode.NotLeader or RaftErrorCode.Busy or RaftErrorCode.ChangeNotAllowed;
 
     private async Task<(ulong Index, byte[] Result)> ExecuteHereAsync(
-        RaftNode node, GroupRequestKind kind, ReadOnlyMemory<byte> data, CancellationToken stop)
+        RaftNode node,
+        GroupRequestKind kind,
+        ReadOnlyMemory<byte> data,
+        CancellationToken stop
+    )
     {
         object? applied = kind switch
         {
@@ -160,13 +186,17 @@ public sealed partial class RaftGroup
             _ => await node.ProposeAsync(data, stop),
         };
         var entry = (AppliedEntry)applied!;
-        return (entry.Index, entry.Result switch
-        {
-            null => [],
-            byte[] bytes => bytes,
-            var other => throw new InvalidOperationException(
-                $"The command was executed, but {StateMachine.GetType()}.Apply returned a {other.GetType()}. In a RaftGroup, it must return a byte array or null."),
-        });
+        return (
+            entry.Index,
+            entry.Result switch
+            {
+                null => [],
+                byte[] bytes => bytes,
+                var other => throw new InvalidOperationException(
+                    $"The command was executed, but {StateMachine.GetType()}.Apply returned a {other.GetType()}. In a RaftGroup, it must return a byte array or null."
+                ),
+            }
+        );
     }
 
     /// <summary>Responds to a request that another member forwarded.</summary>
@@ -174,7 +204,9 @@ public sealed partial class RaftGroup
     {
         if (request.IsEmpty || !Enum.IsDefined((GroupRequestKind)request.Span[0]))
         {
-            return GroupRequest.EncodeError("The leader does not know this request. Use the same version of Swarm.Raft.Hosting on all members.");
+            return GroupRequest.EncodeError(
+                "The leader does not know this request. Use the same version of Swarm.Raft.Hosting on all members."
+            );
         }
 
         try

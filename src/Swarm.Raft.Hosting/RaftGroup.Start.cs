@@ -62,8 +62,14 @@ public sealed partial class RaftGroup
         _transport!.Identify(Id, _start!.Record.History);
         var workQueues = RaftWorkQueues.OfThreads(Id);
         _node = new RaftNode(
-            _options.Node, _initial, new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing), _machine, _transport, new Observer(this),
-            workQueues);
+            _options.Node,
+            _initial,
+            new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
+            _machine,
+            _transport,
+            new Observer(this),
+            workQueues
+        );
         _transport.Start(_node);
         _node.Start();
         if (_options.Members.Count <= 1 && !_options.Join)
@@ -106,7 +112,9 @@ public sealed partial class RaftGroup
 #pragma warning restore CA1031
         {
             new Observer(this).Failed(e);
-            _started.TrySetException(new RaftException($"This member of the Raft group '{Name}' has stopped: {e.Message}", RaftErrorCode.Stopped, 0, e));
+            _started.TrySetException(
+                new RaftException($"This member of the Raft group '{Name}' has stopped: {e.Message}", RaftErrorCode.Stopped, 0, e)
+            );
         }
     }
 
@@ -137,7 +145,10 @@ public sealed partial class RaftGroup
                 GroupLog.MemberWaits(_logger, _options.Id, Name, reason);
             }
 
-            await Task.Delay(_start.IsDecided ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(50 * round, LookInterval.TotalMilliseconds)), stop);
+            await Task.Delay(
+                _start.IsDecided ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(50 * round, LookInterval.TotalMilliseconds)),
+                stop
+            );
         }
     }
 
@@ -146,16 +157,18 @@ public sealed partial class RaftGroup
     {
         var reports = new ConcurrentDictionary<string, MemberReport>();
         (string[] peers, int version) = GetPeers();
-        await Task.WhenAll(peers.Select(async address =>
-        {
-            MemberReport? report = await AskAsync(address, new byte[] { Ask }, stop);
-            if (report is not null)
+        await Task.WhenAll(
+            peers.Select(async address =>
             {
-                reports[address] = report;
-            }
+                MemberReport? report = await AskAsync(address, new byte[] { Ask }, stop);
+                if (report is not null)
+                {
+                    reports[address] = report;
+                }
 
-            Update(start => start.Receive(address, report, version));
-        }));
+                Update(start => start.Receive(address, report, version));
+            })
+        );
         return reports;
     }
 
@@ -177,7 +190,10 @@ public sealed partial class RaftGroup
         lock (_starting)
         {
             string? own = _options.Members.GetValueOrDefault(_options.Id);
-            return ([.. _start!.Peers.Concat(_transport!.Callers).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()], _start.Version);
+            return (
+                [.. _start!.Peers.Concat(_transport!.Callers).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()],
+                _start.Version
+            );
         }
     }
 
@@ -264,14 +280,19 @@ public sealed partial class RaftGroup
         if (report.Record.Id != id || report.Record.History != _start.Record.History)
         {
             throw new InvalidOperationException(
-                $"The program at {address} cannot join the Raft group '{Name}' as member {id}: its id is {report.ConfiguredId}, " +
-                $"and it {(report.Record.Id == 0 ? "does not wait for a group" : "is already a member of a group")}. " +
-                $"Start it with {nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory.");
+                $"The program at {address} cannot join the Raft group '{Name}' as member {id}: its id is {report.ConfiguredId}, "
+                    + $"and it {(report.Record.Id == 0 ? "does not wait for a group" : "is already a member of a group")}. "
+                    + $"Start it with {nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory."
+            );
         }
     }
 
-    private ulong[] FindLostMembers(ReplaceRequest request) => [.. Members
-        .Where(m => m.Key != request.Id && (m.Key == request.ConfiguredId || m.Value == request.Address)).Select(static m => m.Key)];
+    private ulong[] FindLostMembers(ReplaceRequest request) =>
+        [
+            .. Members
+                .Where(m => m.Key != request.Id && (m.Key == request.ConfiguredId || m.Value == request.Address))
+                .Select(static m => m.Key),
+        ];
 
     /// <summary>If this member lost its directory, asks the group to replace the old member.</summary>
     private async Task ReplaceLostMemberAsync(CancellationToken stop)
@@ -350,7 +371,10 @@ public sealed partial class RaftGroup
         byte[] address = RaftAddresses.CreateChange(ConfChangeType.AddNode, request.Id, request.Address).Context.ToArray();
         ConfChangeV2 next = MembershipRules.Replace(status, request.Id, lost, address)
             ?? throw new RaftException(
-                $"Member {request.Id} has not received the state yet, or the old member still runs.", RaftErrorCode.ChangeNotAllowed, node.Id);
+                $"Member {request.Id} has not received the state yet, or the old member still runs.",
+                RaftErrorCode.ChangeNotAllowed,
+                node.Id
+            );
         return await node.ChangeMembersAsync(next, stop);
     }
 }

@@ -95,8 +95,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
             record = ForceNewGroup(directory, record);
         }
 
-        _start = new MemberStart(
-            _options.Id, _options.Members, _options.Join, record, NextRandom);
+        _start = new MemberStart(_options.Id, _options.Members, _options.Join, record, NextRandom);
         if (record is null || _start.Version != _savedVersion)
         {
             SaveStart();
@@ -108,7 +107,8 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
                 OnRequest = RespondAsync,
                 OnProblem = problem => GroupLog.ConnectionProblem(_logger, Name, problem),
             },
-            () => _machine.Addresses);
+            () => _machine.Addresses
+        );
         _transport.Open(ReportAsync);
         if (_start.IsDecided)
         {
@@ -208,8 +208,13 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
 
             // The message of a contradiction between two logs is complete. Other errors can come from the state machine of the program.
             GroupLog.MemberFailed(
-                group._logger, group.Id, group.Name, reason.Message.TrimEnd('.'), GroupErrors.GetAdvice(reason, group._options.Directory),
-                reason is RaftStateException ? null : reason);
+                group._logger,
+                group.Id,
+                group.Name,
+                reason.Message.TrimEnd('.'),
+                GroupErrors.GetAdvice(reason, group._options.Directory),
+                reason is RaftStateException ? null : reason
+            );
         }
     }
 }

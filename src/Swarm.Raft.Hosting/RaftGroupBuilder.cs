@@ -30,7 +30,9 @@ public sealed class RaftGroupBuilder
     {
         if (Services.Any(s => s.IsKeyedService && s.ServiceType == typeof(IRaftStateMachine) && Name.Equals(s.ServiceKey)))
         {
-            throw new InvalidOperationException($"The Raft group '{Name}' already has a state machine. Call AddStateMachine once for each group.");
+            throw new InvalidOperationException(
+                $"The Raft group '{Name}' already has a state machine. Call AddStateMachine once for each group."
+            );
         }
 
         Services.AddKeyedSingleton<T>(Name);

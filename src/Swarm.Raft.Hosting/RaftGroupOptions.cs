@@ -89,14 +89,25 @@ public sealed class RaftGroupOptions
         var errors = new List<string>();
         Check(errors, Id != 0, nameof(Id), "must not be 0");
         Check(errors, !string.IsNullOrWhiteSpace(Directory), nameof(Directory), "is not set");
-        Check(errors, RequestTimeout >= TimeSpan.Zero && RequestTimeout <= TimeSpan.FromHours(1), nameof(RequestTimeout), "must be from 0 to 1 h");
         Check(
-            errors, Members.ContainsKey(Id) || (Members.Count == 0 && !Join && Listen is null), nameof(Members),
-            $"must contain the address of this member, for example [{Id}] = \"10.0.0.1:7001\"");
+            errors,
+            RequestTimeout >= TimeSpan.Zero && RequestTimeout <= TimeSpan.FromHours(1),
+            nameof(RequestTimeout),
+            "must be from 0 to 1 h"
+        );
+        Check(
+            errors,
+            Members.ContainsKey(Id) || (Members.Count == 0 && !Join && Listen is null),
+            nameof(Members),
+            $"must contain the address of this member, for example [{Id}] = \"10.0.0.1:7001\""
+        );
         Check(errors, !Members.ContainsKey(0), nameof(Members), "contains the id 0, which is not valid");
         Check(
-            errors, Members.Values.Distinct(StringComparer.OrdinalIgnoreCase).Count() == Members.Count, nameof(Members),
-            "contains the same address twice");
+            errors,
+            Members.Values.Distinct(StringComparer.OrdinalIgnoreCase).Count() == Members.Count,
+            nameof(Members),
+            "contains the same address twice"
+        );
         foreach ((ulong id, string address) in Members)
         {
             Try(errors, $"{nameof(Members)}[{id}]", () => RaftAddresses.CreateChange(ConfChangeType.AddNode, id, address));
@@ -113,15 +124,16 @@ public sealed class RaftGroupOptions
         return errors;
     }
 
-    internal TcpRaftTransportOptions CreateTransport(string group) => new()
-    {
-        Group = group,
-        Id = Id,
-        Listen = Listen ?? Members.GetValueOrDefault(Id),
-        Address = Members.GetValueOrDefault(Id),
-        Certificate = Certificate,
-        Authority = Authority,
-    };
+    internal TcpRaftTransportOptions CreateTransport(string group) =>
+        new()
+        {
+            Group = group,
+            Id = Id,
+            Listen = Listen ?? Members.GetValueOrDefault(Id),
+            Address = Members.GetValueOrDefault(Id),
+            Certificate = Certificate,
+            Authority = Authority,
+        };
 
     private static void Check(List<string> errors, bool fine, string name, string rule)
     {
@@ -147,7 +159,8 @@ public sealed class RaftGroupOptions
 /// <summary>Reports wrong options when the host starts.</summary>
 internal sealed class RaftGroupOptionsValidator : IValidateOptions<RaftGroupOptions>
 {
-    public ValidateOptionsResult Validate(string? name, RaftGroupOptions options) => options.FindErrors() is { Count: > 0 } errors
-        ? ValidateOptionsResult.Fail($"The Raft group '{name}' cannot start. {string.Join(" ", errors)}")
-        : ValidateOptionsResult.Success;
+    public ValidateOptionsResult Validate(string? name, RaftGroupOptions options) =>
+        options.FindErrors() is { Count: > 0 } errors
+            ? ValidateOptionsResult.Fail($"The Raft group '{name}' cannot start. {string.Join(" ", errors)}")
+            : ValidateOptionsResult.Success;
 }

@@ -43,24 +43,35 @@ public static class RaftServiceCollectionExtensions
         return new RaftGroupBuilder(services, name);
     }
 
-    private static string GetDefaultDirectory(string name) => Path.Combine(
-        Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
-        AppDomain.CurrentDomain.FriendlyName,
-        "raft-" + Uri.EscapeDataString(name));
+    private static string GetDefaultDirectory(string name) =>
+        Path.Combine(
+            Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+            AppDomain.CurrentDomain.FriendlyName,
+            "raft-" + Uri.EscapeDataString(name)
+        );
 
     private static RaftGroup Create(IServiceProvider services, string name)
     {
-        IRaftStateMachine machine = services.GetKeyedService<IRaftStateMachine>(name) ?? throw new InvalidOperationException(
-            $"The Raft group '{name}' has no state machine. Call AddRaftGroup(\"{name}\", …).AddStateMachine<T>().");
+        IRaftStateMachine machine = services.GetKeyedService<IRaftStateMachine>(name)
+            ?? throw new InvalidOperationException(
+                $"The Raft group '{name}' has no state machine. Call AddRaftGroup(\"{name}\", …).AddStateMachine<T>()."
+            );
         return new RaftGroup(
-            name, services.GetRequiredService<IOptionsMonitor<RaftGroupOptions>>().Get(name), machine, services.GetService<ILogger<RaftGroup>>());
+            name,
+            services.GetRequiredService<IOptionsMonitor<RaftGroupOptions>>().Get(name),
+            machine,
+            services.GetService<ILogger<RaftGroup>>()
+        );
     }
 
     private static RaftGroup FindOnly(IServiceProvider services)
     {
         string[] names = [.. services.GetServices<Registration>().Select(static r => r.Name)];
-        return names is [var name] ? services.GetRequiredKeyedService<RaftGroup>(name) : throw new InvalidOperationException(
-            $"There are {names.Length} Raft groups: {string.Join(", ", names)}. Select one of them, for example with [FromKeyedServices(\"{names[0]}\")].");
+        return names is [var name]
+            ? services.GetRequiredKeyedService<RaftGroup>(name)
+            : throw new InvalidOperationException(
+                $"There are {names.Length} Raft groups: {string.Join(", ", names)}. Select one of them, for example with [FromKeyedServices(\"{names[0]}\")]."
+            );
     }
 
     private sealed record Registration(string Name);

@@ -90,7 +90,11 @@ public sealed class RaftOptions
     {
         Check(Id != 0, nameof(Id), "must not be 0");
         Check(HeartbeatTicks >= 1, nameof(HeartbeatTicks), "must be at least 1");
-        Check(ElectionTicks > HeartbeatTicks && ElectionTicks <= 10_000, nameof(ElectionTicks), "must be more than HeartbeatTicks, up to 10000");
+        Check(
+            ElectionTicks > HeartbeatTicks && ElectionTicks <= 10_000,
+            nameof(ElectionTicks),
+            "must be more than HeartbeatTicks, up to 10000"
+        );
         Check(MinHeartbeatIntervals is >= 0 and <= 100, nameof(MinHeartbeatIntervals), "must be from 0 to 100");
         Check(MaxPreVoteRounds >= 0, nameof(MaxPreVoteRounds), "must not be negative");
         Check(MaxMessageBytes >= 0, nameof(MaxMessageBytes), "must not be negative");
@@ -100,8 +104,10 @@ public sealed class RaftOptions
         Check(MaxUncommittedBytes >= 1, nameof(MaxUncommittedBytes), "must be at least 1");
         Check(MaxPendingReads >= 1, nameof(MaxPendingReads), "must be at least 1");
         Check(
-            ReadMode == ReadMode.Quorum || (CheckQuorum && ElectionTicks >= 4), nameof(ReadMode),
-            "can be Lease only with CheckQuorum and ElectionTicks of at least 4");
+            ReadMode == ReadMode.Quorum || (CheckQuorum && ElectionTicks >= 4),
+            nameof(ReadMode),
+            "can be Lease only with CheckQuorum and ElectionTicks of at least 4"
+        );
     }
 
     private static void Check(bool fine, string name, string rule)

@@ -10,7 +10,5 @@ public sealed class RaftStateException : Exception
     /// <summary>Creates the exception.</summary>
     /// <param name="message">The contradiction.</param>
     public RaftStateException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 }

@@ -37,14 +37,17 @@ public sealed class GrpcConnector : IRpcConnector
         // The host of the URI becomes :authority, so it is the expected server name and not the address. The scheme is http although the
         // stream already uses TLS. With https, the handler would check the protocol that TLS negotiated, and some servers do not negotiate
         // one.
-        var channel = GrpcChannel.ForAddress($"http://{serverName}", new GrpcChannelOptions
-        {
-            HttpHandler = handler,
-            DisposeHttpClient = true,
-            MaxReceiveMessageSize = RpcClientOptions.MaxReceiveSize,
-            MaxSendMessageSize = _options.MaxSendSize,
-            MaxRetryAttempts = 1,
-        });
+        var channel = GrpcChannel.ForAddress(
+            $"http://{serverName}",
+            new GrpcChannelOptions
+            {
+                HttpHandler = handler,
+                DisposeHttpClient = true,
+                MaxReceiveMessageSize = RpcClientOptions.MaxReceiveSize,
+                MaxSendMessageSize = _options.MaxSendSize,
+                MaxRetryAttempts = 1,
+            }
+        );
         return new Connection(channel, handler);
     }
 

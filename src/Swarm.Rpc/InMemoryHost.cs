@@ -39,13 +39,20 @@ internal sealed class InMemoryHost : IRpcTransport
         IReadOnlyList<ServerServiceDefinition> services,
         NodeCredentialsSource credentials,
         Mailbox mailbox,
-        InMemoryListenOptions? options = null)
+        InMemoryListenOptions? options = null
+    )
     {
         options ??= new InMemoryListenOptions();
-        var listener = new InMemoryListener(_network, new LinkEnd(Name, mailbox), InMemoryListener.KeyOf(address, options.IsLocal ? Name : null),
-            credentials, options);
-        var authorization = new AuthorizationInterceptor(
-            new CallerAuthorizer(options, credentials, mailbox.Time), static context => ((ServerContext)context).PeerIdentity);
+        var listener = new InMemoryListener(
+            _network,
+            new LinkEnd(Name, mailbox),
+            InMemoryListener.KeyOf(address, options.IsLocal ? Name : null),
+            credentials,
+            options
+        );
+        var authorization = new AuthorizationInterceptor(new CallerAuthorizer(options, credentials, mailbox.Time), static context =>
+            ((ServerContext)context).PeerIdentity
+        );
         var errors = new ErrorMappingInterceptor(_network.Logger);
         foreach (ServerServiceDefinition service in services)
         {

@@ -37,12 +37,16 @@ public static class RpcAddress
         }
 
         int colon = address.LastIndexOf(':');
-        bool valid = colon > 0 && !address.AsSpan(0, colon).ContainsAny("/:[] @")
+        bool valid =
+            colon > 0
+            && !address.AsSpan(0, colon).ContainsAny("/:[] @")
             && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
         return valid
             ? new DnsEndPoint(address[..colon], int.Parse(address.AsSpan(colon + 1), CultureInfo.InvariantCulture))
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument,
-                $"'{address}' is not a valid address. Use HOST:PORT, for example 192.168.0.10:4242.");
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{address}' is not a valid address. Use HOST:PORT, for example 192.168.0.10:4242."
+            );
     }
 
     /// <summary>Parses an address to listen on.</summary>
@@ -55,8 +59,10 @@ public static class RpcAddress
         full = full.StartsWith("localhost:", StringComparison.Ordinal) ? "127.0.0.1" + full["localhost".Length..] : full;
         return IPEndPoint.TryParse(full, out IPEndPoint? ip) && full.EndsWith($":{ip.Port}", StringComparison.Ordinal)
             ? ip
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument,
-                $"'{address}' is not a valid address to listen on. Use IP:PORT, for example 0.0.0.0:4242.");
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"'{address}' is not a valid address to listen on. Use IP:PORT, for example 0.0.0.0:4242."
+            );
     }
 
     /// <summary>Parses the path of a socket.</summary>
@@ -74,7 +80,9 @@ public static class RpcAddress
         int length = Encoding.UTF8.GetByteCount(full);
         return length <= MaxSocketPath
             ? new UnixDomainSocketEndPoint(full)
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument,
-                $"the path of the control socket has {length} bytes, but the limit is {MaxSocketPath}. Use a shorter path than {full}.");
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the path of the control socket has {length} bytes, but the limit is {MaxSocketPath}. Use a shorter path than {full}."
+            );
     }
 }

@@ -23,7 +23,8 @@ public sealed class RpcClientOptions
         if (ConnectTimeout <= TimeSpan.Zero || MaxSendSize < 1024)
         {
             throw new ArgumentException(
-                $"{nameof(RpcClientOptions)}: {nameof(ConnectTimeout)} must be greater than 0, and {nameof(MaxSendSize)} at least 1024.");
+                $"{nameof(RpcClientOptions)}: {nameof(ConnectTimeout)} must be greater than 0, and {nameof(MaxSendSize)} at least 1024."
+            );
         }
     }
 }

@@ -30,40 +30,42 @@ public static class RpcErrors
     /// <summary>Gets the gRPC status code of an error code.</summary>
     /// <param name="code">The error code.</param>
     /// <returns>The gRPC status code.</returns>
-    internal static StatusCode ToStatusCode(SwarmErrorCode code) => code switch
-    {
-        SwarmErrorCode.InvalidArgument => StatusCode.InvalidArgument,
-        SwarmErrorCode.NotFound => StatusCode.NotFound,
-        SwarmErrorCode.AlreadyExists => StatusCode.AlreadyExists,
-        SwarmErrorCode.FailedPrecondition or SwarmErrorCode.OutOfSequence => StatusCode.FailedPrecondition,
-        SwarmErrorCode.PermissionDenied => StatusCode.PermissionDenied,
-        SwarmErrorCode.Unauthenticated => StatusCode.Unauthenticated,
-        SwarmErrorCode.ResourceExhausted => StatusCode.ResourceExhausted,
-        SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown => StatusCode.Unavailable,
-        SwarmErrorCode.Aborted => StatusCode.Aborted,
-        SwarmErrorCode.Unimplemented => StatusCode.Unimplemented,
-        SwarmErrorCode.DeadlineExceeded => StatusCode.DeadlineExceeded,
-        _ => StatusCode.Internal,
-    };
+    internal static StatusCode ToStatusCode(SwarmErrorCode code) =>
+        code switch
+        {
+            SwarmErrorCode.InvalidArgument => StatusCode.InvalidArgument,
+            SwarmErrorCode.NotFound => StatusCode.NotFound,
+            SwarmErrorCode.AlreadyExists => StatusCode.AlreadyExists,
+            SwarmErrorCode.FailedPrecondition or SwarmErrorCode.OutOfSequence => StatusCode.FailedPrecondition,
+            SwarmErrorCode.PermissionDenied => StatusCode.PermissionDenied,
+            SwarmErrorCode.Unauthenticated => StatusCode.Unauthenticated,
+            SwarmErrorCode.ResourceExhausted => StatusCode.ResourceExhausted,
+            SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown => StatusCode.Unavailable,
+            SwarmErrorCode.Aborted => StatusCode.Aborted,
+            SwarmErrorCode.Unimplemented => StatusCode.Unimplemented,
+            SwarmErrorCode.DeadlineExceeded => StatusCode.DeadlineExceeded,
+            _ => StatusCode.Internal,
+        };
 
     /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
     /// <returns>The error code.</returns>
-    internal static SwarmErrorCode ToErrorCode(StatusCode status) => status switch
-    {
-        StatusCode.InvalidArgument or StatusCode.OutOfRange => SwarmErrorCode.InvalidArgument,
-        StatusCode.NotFound => SwarmErrorCode.NotFound,
-        StatusCode.AlreadyExists => SwarmErrorCode.AlreadyExists,
-        StatusCode.FailedPrecondition => SwarmErrorCode.FailedPrecondition,
-        StatusCode.PermissionDenied => SwarmErrorCode.PermissionDenied,
-        StatusCode.Unauthenticated => SwarmErrorCode.Unauthenticated,
-        StatusCode.ResourceExhausted => SwarmErrorCode.ResourceExhausted,
-        StatusCode.Unavailable => SwarmErrorCode.Unavailable,
-        StatusCode.Aborted or StatusCode.Cancelled => SwarmErrorCode.Aborted,
-        StatusCode.Unimplemented => SwarmErrorCode.Unimplemented,
-        StatusCode.DeadlineExceeded => SwarmErrorCode.DeadlineExceeded,
-        _ => SwarmErrorCode.Internal,
-    };
+    internal static SwarmErrorCode ToErrorCode(StatusCode status) =>
+        status switch
+        {
+            StatusCode.InvalidArgument or StatusCode.OutOfRange => SwarmErrorCode.InvalidArgument,
+            StatusCode.NotFound => SwarmErrorCode.NotFound,
+            StatusCode.AlreadyExists => SwarmErrorCode.AlreadyExists,
+            StatusCode.FailedPrecondition => SwarmErrorCode.FailedPrecondition,
+            StatusCode.PermissionDenied => SwarmErrorCode.PermissionDenied,
+            StatusCode.Unauthenticated => SwarmErrorCode.Unauthenticated,
+            StatusCode.ResourceExhausted => SwarmErrorCode.ResourceExhausted,
+            StatusCode.Unavailable => SwarmErrorCode.Unavailable,
+            StatusCode.Aborted or StatusCode.Cancelled => SwarmErrorCode.Aborted,
+            StatusCode.Unimplemented => SwarmErrorCode.Unimplemented,
+            StatusCode.DeadlineExceeded => SwarmErrorCode.DeadlineExceeded,
+            _ => SwarmErrorCode.Internal,
+        };
 
     /// <summary>Creates the exception with which a server reports an error to the client.</summary>
     /// <param name="error">The error.</param>
@@ -103,10 +105,14 @@ public static class RpcErrors
         }
 
         string? named = error.Trailers.GetValue(CodeTrailer);
-        SwarmErrorCode code = named is not null && Enum.TryParse(named, out SwarmErrorCode exact) && Enum.IsDefined(exact)
+        SwarmErrorCode code =
+            named is not null
+            && Enum.TryParse(named, out SwarmErrorCode exact)
+            && Enum.IsDefined(exact)
             && ToStatusCode(exact) == error.StatusCode
-            ? exact
-            : error.StatusCode == StatusCode.Internal && IsGracefulClose(error.Status) ? SwarmErrorCode.Unavailable : ToErrorCode(error.StatusCode);
+                ? exact
+            : error.StatusCode == StatusCode.Internal && IsGracefulClose(error.Status) ? SwarmErrorCode.Unavailable
+            : ToErrorCode(error.StatusCode);
         string[] reason = error.Trailers.GetValue(ReasonTrailer)?.Split(',') ?? [];
         return new SwarmException(code, GetMessage(error.Status), error)
         {
@@ -155,11 +161,11 @@ public static class RpcErrors
     internal static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return code == SwarmErrorCode.PermissionDenied && text.Contains(nodeId is null ? RemovedNode : $"node {nodeId}{RemovedNode}", StringComparison.Ordinal);
+        return code == SwarmErrorCode.PermissionDenied
+            && text.Contains(nodeId is null ? RemovedNode : $"node {nodeId}{RemovedNode}", StringComparison.Ordinal);
     }
 
-    private static string Encode(object? value) =>
-        Uri.EscapeDataString(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "");
+    private static string Encode(object? value) => Uri.EscapeDataString(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "");
 
     // The server closed the connection with GOAWAY and NO_ERROR (RFC 9113 §7) while the call was open or being sent. The gRPC library
     // sometimes reports this as an internal error.
@@ -179,7 +185,10 @@ public static class RpcErrors
     // For a failed connection, the gRPC library reports the complete chain of causes. Only the last cause is useful to people.
     private static string GetMessage(Status status)
     {
-        if (GetRootCause(status.DebugException) is not { } cause || !LibraryTexts.Any(start => status.Detail.StartsWith(start, StringComparison.Ordinal)))
+        if (
+            GetRootCause(status.DebugException) is not { } cause
+            || !LibraryTexts.Any(start => status.Detail.StartsWith(start, StringComparison.Ordinal))
+        )
         {
             return status.Detail.Length > 0 ? status.Detail : status.StatusCode.ToString();
         }

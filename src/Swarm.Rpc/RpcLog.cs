@@ -27,7 +27,10 @@ internal static partial class RpcLog
     [LoggerMessage(EventId = 406, Level = LogLevel.Information, Message = "cannot {Step} {Address}: {Problem}")]
     public static partial void EnrolStepFailed(ILogger logger, string step, string address, string problem);
 
-    [LoggerMessage(EventId = 407, Level = LogLevel.Debug,
-        Message = "closed a connection of {Peer}: too many connections without a certificate")]
+    [LoggerMessage(
+        EventId = 407,
+        Level = LogLevel.Debug,
+        Message = "closed a connection of {Peer}: too many connections without a certificate"
+    )]
     public static partial void ExcessConnection(ILogger logger, System.Net.EndPoint? peer);
 }

@@ -46,8 +46,9 @@ internal sealed class DockerEngineConnector
     public async Task<Stream> ConnectAsync(CancellationToken cancellationToken = default)
     {
         // The files are read for each connection, because certificates can be renewed.
-        SslClientAuthenticationOptions? tls =
-            _address.Certificates is { } directory ? EngineTls.Options(directory, _address.IsCertificatesGiven) : null;
+        SslClientAuthenticationOptions? tls = _address.Certificates is { } directory
+            ? EngineTls.Options(directory, _address.IsCertificatesGiven)
+            : null;
         var endpoint = new DnsEndPoint(_address.Http.DnsSafeHost, _address.Http.Port);
         Stream plain = await EngineTransport.ConnectAsync(_address.SocketPath, endpoint, cancellationToken);
         if (tls is null)

@@ -66,13 +66,16 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             access,
             new EngineEvents(access, options, clock, _logger, OnConnectedAsync) { OnContainerStarted = ended.Check },
             new ImagePuller(access, options, clock, _logger),
-            new TaskFiles(
-                options.SecretsDirectory, access.Endpoint.Scheme == "unix", new TaskSockets(access.Endpoint, options.ApiSocket)),
+            new TaskFiles(options.SecretsDirectory, access.Endpoint.Scheme == "unix", new TaskSockets(access.Endpoint, options.ApiSocket)),
             clock,
             ended,
             networks,
-            new EngineNetworkSync(networks, () => _networksNodeId ?? _options.NodeId, clock, _logger) { EndFormerWorkAsync = EndFormerWorkAsync },
-            OnTaskRemoved)
+            new EngineNetworkSync(networks, () => _networksNodeId ?? _options.NodeId, clock, _logger)
+            {
+                EndFormerWorkAsync = EndFormerWorkAsync,
+            },
+            OnTaskRemoved
+        )
         {
             Logger = _logger,
             EndFormerWorkAsync = EndFormerWorkAsync,
@@ -107,8 +110,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            _services.Description = EngineDescriptions.Of(await _services.Access.CallAsync<SystemInfoResponse>(
-                (client, token) => client.System.GetSystemInfoAsync(token), either.Token));
+            _services.Description = EngineDescriptions.Of(
+                await _services.Access.CallAsync<SystemInfoResponse>(
+                    (client, token) => client.System.GetSystemInfoAsync(token),
+                    either.Token
+                )
+            );
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -283,10 +290,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    private async Task RemoveUnknownAsync(string nodeId, HashSet<string> known, CancellationToken cancellationToken) => await Task.WhenAll(
-        (await ListOwnAsync(nodeId, status: null, cancellationToken))
-        .Where(container => !IsKnown(container.TaskId, known))
-        .Select(container => RemoveUnknownAsync(container.Id, nodeId, container.TaskId, cancellationToken)));
+    private async Task RemoveUnknownAsync(string nodeId, HashSet<string> known, CancellationToken cancellationToken) =>
+        await Task.WhenAll(
+            (await ListOwnAsync(nodeId, status: null, cancellationToken))
+                .Where(container => !IsKnown(container.TaskId, known))
+                .Select(container => RemoveUnknownAsync(container.Id, nodeId, container.TaskId, cancellationToken))
+        );
 
     // Gets the containers that this node has created for its tasks.
     private async Task<List<(string Id, string TaskId)>> ListOwnAsync(string nodeId, string? status, CancellationToken cancellationToken)
@@ -297,8 +306,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         List<(string Id, string TaskId)> own = [];
         foreach (ContainerListResponse container in found)
         {
-            if (container.Labels.TryGetValue(ContainerLabels.Owner, out string? owner) && owner == nodeId
-                && container.Labels.TryGetValue(ContainerLabels.TaskId, out string? taskId))
+            if (
+                container.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
+                && owner == nodeId
+                && container.Labels.TryGetValue(ContainerLabels.TaskId, out string? taskId)
+            )
             {
                 own.Add((container.ID, taskId));
             }
@@ -367,8 +379,13 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         try
         {
             IReadOnlyList<FormerContainer> former = ReferenceEquals(_clearedIds, ids)
-                ? [] : FormerContainers.Find(driver, ids, await ListAsync(ContainerLabels.Owner, status: null, cancellationToken),
-                    await _services.Networks.ListAsync(cancellationToken));
+                ? []
+                : FormerContainers.Find(
+                    driver,
+                    ids,
+                    await ListAsync(ContainerLabels.Owner, status: null, cancellationToken),
+                    await _services.Networks.ListAsync(cancellationToken)
+                );
             HashSet<string> known = _known;
             former = [.. former.Where(c => !IsKnown(c.TaskId, known))];
             await Task.WhenAll(former.Select(c => RemoveUnknownAsync(c.Id, c.NodeId, c.TaskId, cancellationToken)));
@@ -383,5 +400,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     }
 
     private Task<IList<ContainerListResponse>> ListAsync(string label, string? status, CancellationToken cancellationToken) =>
-        _services.Access.ListContainersAsync(EngineAccess.Filters(("label", [label]), ("status", status is null ? [] : [status])), cancellationToken);
+        _services.Access.ListContainersAsync(
+            EngineAccess.Filters(("label", [label]), ("status", status is null ? [] : [status])),
+            cancellationToken
+        );
 }

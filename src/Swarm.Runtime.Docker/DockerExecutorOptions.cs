@@ -87,29 +87,35 @@ public sealed class DockerExecutorOptions
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
     internal void Validate()
     {
-        Check(
-            Endpoint is null || (Endpoint.IsAbsoluteUri && EngineAddress.IsKnown(Endpoint)),
-            nameof(Endpoint), $"must be {Endpoints}");
+        Check(Endpoint is null || (Endpoint.IsAbsoluteUri && EngineAddress.IsKnown(Endpoint)), nameof(Endpoint), $"must be {Endpoints}");
         Check(
             CertificateDirectory is null || (Path.IsPathFullyQualified(CertificateDirectory) && Endpoint?.Scheme != "http"),
-            nameof(CertificateDirectory), "must be an absolute path, and Endpoint not plain http");
+            nameof(CertificateDirectory),
+            "must be an absolute path, and Endpoint not plain http"
+        );
         Check(
-            ApiVersion is null || (Version.TryParse(ApiVersion, out Version? version) && version >= new Version(1, 24) && version.Build < 0),
-            nameof(ApiVersion), "must be like 1.41, at least 1.24");
+            ApiVersion is null
+                || (Version.TryParse(ApiVersion, out Version? version) && version >= new Version(1, 24) && version.Build < 0),
+            nameof(ApiVersion),
+            "must be like 1.41, at least 1.24"
+        );
         CheckTime(PullStallTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10), nameof(PullStallTimeout));
         CheckTime(CallTimeout, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), nameof(CallTimeout));
         CheckTime(ReconnectDelay, TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1), nameof(ReconnectDelay));
         Check(StopGracePeriod >= TimeSpan.Zero, nameof(StopGracePeriod), "must not be negative");
         Check(
-            SecretsDirectory is null || Path.IsPathFullyQualified(SecretsDirectory), nameof(SecretsDirectory), "must be an absolute path");
+            SecretsDirectory is null || Path.IsPathFullyQualified(SecretsDirectory),
+            nameof(SecretsDirectory),
+            "must be an absolute path"
+        );
         Check(ApiSocket is null || Path.IsPathFullyQualified(ApiSocket), nameof(ApiSocket), "must be an absolute path");
         Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be from 64 to 1048576");
         Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be from 1 to 1000");
         Check(MaxConcurrentPulls is >= 1 and <= 100, nameof(MaxConcurrentPulls), "must be from 1 to 100");
     }
 
-    private static void CheckTime(TimeSpan value, TimeSpan min, TimeSpan max, string name) => Check(
-        value >= min && value <= max, name, string.Create(CultureInfo.InvariantCulture, $"must be from {min} to {max}"));
+    private static void CheckTime(TimeSpan value, TimeSpan min, TimeSpan max, string name) =>
+        Check(value >= min && value <= max, name, string.Create(CultureInfo.InvariantCulture, $"must be from {min} to {max}"));
 
     private static void Check(bool fine, string name, string rule)
     {

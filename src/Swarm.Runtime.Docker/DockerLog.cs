@@ -9,18 +9,24 @@ namespace Swarm.Runtime.Docker;
 internal static partial class DockerLog
 {
     [LoggerMessage(
-        EventId = 601, Level = LogLevel.Warning,
-        Message = "{Error}. Containers of old tasks are removed when the engine is reachable again.")]
+        EventId = 601,
+        Level = LogLevel.Warning,
+        Message = "{Error}. Containers of old tasks are removed when the engine is reachable again."
+    )]
     public static partial void EngineAwaited(ILogger logger, string error);
 
     [LoggerMessage(
-        EventId = 602, Level = LogLevel.Information,
-        Message = "Task {TaskId}: removed its container, because this node no longer has the task")]
+        EventId = 602,
+        Level = LogLevel.Information,
+        Message = "Task {TaskId}: removed its container, because this node no longer has the task"
+    )]
     public static partial void UnknownRemoved(ILogger logger, string taskId);
 
     [LoggerMessage(
-        EventId = 603, Level = LogLevel.Error,
-        Message = "Task {TaskId}: this node no longer has the task, but cannot remove its container: {Error}")]
+        EventId = 603,
+        Level = LogLevel.Error,
+        Message = "Task {TaskId}: this node no longer has the task, but cannot remove its container: {Error}"
+    )]
     public static partial void UnknownNotRemoved(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 604, Level = LogLevel.Warning, Message = "Lost the event stream of the Docker Engine at {Endpoint}: {Error}")]
@@ -36,47 +42,65 @@ internal static partial class DockerLog
     public static partial void OldFilesNotRemoved(ILogger logger, string error);
 
     [LoggerMessage(
-        EventId = 608, Level = LogLevel.Warning,
-        Message = "Task {TaskId}: stopped its container, because it was started again after the task had ended")]
+        EventId = 608,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: stopped its container, because it was started again after the task had ended"
+    )]
     public static partial void EndedStopped(ILogger logger, string taskId);
 
     [LoggerMessage(
-        EventId = 609, Level = LogLevel.Error,
-        Message = "Task {TaskId}: its container was started again after the task had ended, but cannot be stopped: {Error}")]
+        EventId = 609,
+        Level = LogLevel.Error,
+        Message = "Task {TaskId}: its container was started again after the task had ended, but cannot be stopped: {Error}"
+    )]
     public static partial void EndedNotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
-        EventId = 610, Level = LogLevel.Warning,
-        Message = "The Docker Engine already has another network {Network}. The network of the cluster is named {EngineName} there.")]
+        EventId = 610,
+        Level = LogLevel.Warning,
+        Message = "The Docker Engine already has another network {Network}. The network of the cluster is named {EngineName} there."
+    )]
     public static partial void NetworkRenamed(ILogger logger, string network, string engineName);
 
     [LoggerMessage(
-        EventId = 611, Level = LogLevel.Warning,
-        Message = "Cannot update the networks of the Docker Engine: {Error}. The node tries again.")]
+        EventId = 611,
+        Level = LogLevel.Warning,
+        Message = "Cannot update the networks of the Docker Engine: {Error}. The node tries again."
+    )]
     public static partial void NetworksNotUpdated(ILogger logger, string error);
 
     [LoggerMessage(
-        EventId = 612, Level = LogLevel.Warning,
-        Message = "Container {Container}: cannot stop a program whose client has disconnected: {Error}. It ends with the container.")]
+        EventId = 612,
+        Level = LogLevel.Warning,
+        Message = "Container {Container}: cannot stop a program whose client has disconnected: {Error}. It ends with the container."
+    )]
     public static partial void ExecNotStopped(ILogger logger, string container, string error);
 
     [LoggerMessage(
-        EventId = 613, Level = LogLevel.Information,
-        Message = "Started container {Container}. The Docker Engine could not start it, because the networks of the cluster were not ready.")]
+        EventId = 613,
+        Level = LogLevel.Information,
+        Message = "Started container {Container}. The Docker Engine could not start it, because the networks of the cluster were not ready."
+    )]
     public static partial void UserContainerStarted(ILogger logger, string container);
 
     [LoggerMessage(
-        EventId = 614, Level = LogLevel.Warning,
-        Message = "Container {Container} is no longer in the network {Network}: {Error}. Run 'docker network connect' for it.")]
+        EventId = 614,
+        Level = LogLevel.Warning,
+        Message = "Container {Container} is no longer in the network {Network}: {Error}. Run 'docker network connect' for it."
+    )]
     public static partial void NotReconnected(ILogger logger, string container, string network, string error);
 
     [LoggerMessage(
-        EventId = 615, Level = LogLevel.Warning,
-        Message = "Task {TaskId}: the Docker Engine cannot read its container: {Error}. The node tries again.")]
+        EventId = 615,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: the Docker Engine cannot read its container: {Error}. The node tries again."
+    )]
     public static partial void ContainerNotRead(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
-        EventId = 616, Level = LogLevel.Warning,
-        Message = "Container {Container} had lost its link to the network {Network}. It is connected again.")]
+        EventId = 616,
+        Level = LogLevel.Warning,
+        Message = "Container {Container} had lost its link to the network {Network}. It is connected again."
+    )]
     public static partial void ContainerConnectedAgain(ILogger logger, string container, string network);
 }

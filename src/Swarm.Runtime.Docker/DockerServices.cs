@@ -14,8 +14,17 @@ namespace Swarm.Runtime.Docker;
 
 /// <summary>The objects that all controllers of an executor share.</summary>
 internal sealed record DockerServices(
-    DockerExecutorOptions Options, EngineAccess Access, EngineEvents Events, ImagePuller Puller, TaskFiles Files, TimeProvider Time,
-    EndedTasks Ended, EngineNetworks Networks, EngineNetworkSync NetworkSync, Action<string> OnTaskRemoved)
+    DockerExecutorOptions Options,
+    EngineAccess Access,
+    EngineEvents Events,
+    ImagePuller Puller,
+    TaskFiles Files,
+    TimeProvider Time,
+    EndedTasks Ended,
+    EngineNetworks Networks,
+    EngineNetworkSync NetworkSync,
+    Action<string> OnTaskRemoved
+)
 {
     // Timers support at most 49 days.
     internal static readonly TimeSpan MaxGrace = TimeSpan.FromDays(40);
@@ -42,15 +51,15 @@ internal sealed record DockerServices(
     public string Hostname { get; set; } = "";
 
     /// <summary>The values of templates. The node can have another name than the machine of the engine.</summary>
-    public NodeDescription TemplateNode => new()
-    {
-        Hostname = Hostname.Length > 0 ? Hostname : Description?.Hostname ?? "",
-        Platform = Description?.Platform,
-    };
+    public NodeDescription TemplateNode =>
+        new() { Hostname = Hostname.Length > 0 ? Hostname : Description?.Hostname ?? "", Platform = Description?.Platform };
 
     /// <summary>Gets the state of a container by name or id. Returns null if it does not exist.</summary>
     public Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken cancellationToken) =>
-        Access.CallIfExistsAsync<ContainerInspectResponse>((client, token) => client.Containers.InspectContainerAsync(container, token), cancellationToken);
+        Access.CallIfExistsAsync<ContainerInspectResponse>(
+            (client, token) => client.Containers.InspectContainerAsync(container, token),
+            cancellationToken
+        );
 
     /// <summary>
     /// Requests a container to stop, and kills it after the grace period. Also succeeds if the container does not run or does not exist.
@@ -59,7 +68,11 @@ internal sealed record DockerServices(
     {
         grace = grace < MaxGrace ? grace : MaxGrace;
         var desired = new ContainerStopParameters { WaitBeforeKillSeconds = (uint)Math.Ceiling(grace.TotalSeconds) };
-        await Access.CallIfExistsAsync<bool>((client, token) => client.Containers.StopContainerAsync(container, desired, token), cancellationToken, grace);
+        await Access.CallIfExistsAsync<bool>(
+            (client, token) => client.Containers.StopContainerAsync(container, desired, token),
+            cancellationToken,
+            grace
+        );
     }
 
     /// <summary>

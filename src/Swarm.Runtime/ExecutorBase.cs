@@ -27,13 +27,11 @@ public abstract class ExecutorBase : IExecutor
     public virtual INodeImages? Images => null;
 
     /// <inheritdoc/>
-    public virtual void UseNetworks(ITaskNetworks networks)
-    {
-    }
+    public virtual void UseNetworks(ITaskNetworks networks) { }
 
     /// <inheritdoc/>
-    public virtual Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(
-        new NodeDescription { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } } });
+    public virtual Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(new NodeDescription { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } } });
 
     /// <inheritdoc/>
     public virtual Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => Task.CompletedTask;
@@ -46,8 +44,12 @@ public abstract class ExecutorBase : IExecutor
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);
-        return CanRun(task) ? NewController(task, dependencies) : throw new SwarmException(
-            SwarmErrorCode.InvalidArgument, $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'");
+        return CanRun(task)
+            ? NewController(task, dependencies)
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'"
+            );
     }
 
     /// <inheritdoc/>
@@ -68,7 +70,10 @@ public abstract class ExecutorBase : IExecutor
     {
         if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'.");
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'."
+            );
         }
     }
 }

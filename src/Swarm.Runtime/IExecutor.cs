@@ -28,9 +28,7 @@ public interface IExecutor
     /// need networks only for tasks can ignore it, because <see cref="ITaskDependencies.Networks"/> contains the same object.
     /// </summary>
     /// <param name="networks">The networks of the node.</param>
-    void UseNetworks(ITaskNetworks networks)
-    {
-    }
+    void UseNetworks(ITaskNetworks networks) { }
 
     /// <summary>
     /// Describes what this executor adds to the node: its plugin, and what it knows about platform and resources. Unknown fields stay

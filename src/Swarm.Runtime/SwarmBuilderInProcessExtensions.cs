@@ -30,7 +30,10 @@ public static class SwarmBuilderInProcessExtensions
     /// <param name="configure">Changes the options. By default, tasks can use the services of the host program.</param>
     /// <returns>The builder.</returns>
     public static ISwarmBuilder UseInProcessExecutor(
-        this ISwarmBuilder builder, Action<InProcessExecutor> register, Action<InProcessExecutorOptions>? configure = null)
+        this ISwarmBuilder builder,
+        Action<InProcessExecutor> register,
+        Action<InProcessExecutorOptions>? configure = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(register);

@@ -27,13 +27,15 @@ public abstract class TaskControllerBase : ITaskController
     protected ClusterTask Definition { get; private set; }
 
     /// <inheritdoc/>
-    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => CallAsync(
-        stop =>
-        {
-            Definition = task;
-            return OnUpdateAsync(stop);
-        },
-        cancellationToken);
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
+        CallAsync(
+            stop =>
+            {
+                Definition = task;
+                return OnUpdateAsync(stop);
+            },
+            cancellationToken
+        );
 
     /// <inheritdoc/>
     public Task PrepareAsync(CancellationToken cancellationToken = default) => CallAsync(OnPrepareAsync, cancellationToken);

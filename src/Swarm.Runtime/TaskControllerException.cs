@@ -6,24 +6,18 @@ public sealed class TaskControllerException : Exception
 {
     /// <summary>Creates a fatal error with a default message.</summary>
     public TaskControllerException()
-        : this(TaskControllerErrorKind.Fatal, "task failed")
-    {
-    }
+        : this(TaskControllerErrorKind.Fatal, "task failed") { }
 
     /// <summary>Creates a fatal error.</summary>
     /// <param name="message">The error text in one line. It becomes the error of the task.</param>
     public TaskControllerException(string message)
-        : this(TaskControllerErrorKind.Fatal, message)
-    {
-    }
+        : this(TaskControllerErrorKind.Fatal, message) { }
 
     /// <summary>Creates a fatal error with a cause.</summary>
     /// <param name="message">The error text in one line. It becomes the error of the task.</param>
     /// <param name="innerException">The cause.</param>
     public TaskControllerException(string message, Exception innerException)
-        : this(TaskControllerErrorKind.Fatal, message, innerException)
-    {
-    }
+        : this(TaskControllerErrorKind.Fatal, message, innerException) { }
 
     /// <summary>Creates an error.</summary>
     /// <param name="kind">The kind of error.</param>
@@ -35,5 +29,6 @@ public sealed class TaskControllerException : Exception
     /// <summary>The kind of error.</summary>
     public TaskControllerErrorKind Kind { get; }
 
-    internal static TaskControllerException Closed(string taskId) => new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");
+    internal static TaskControllerException Closed(string taskId) =>
+        new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");
 }

@@ -6,16 +6,12 @@ public sealed class TaskExitException : Exception
 {
     /// <summary>Creates an error with an unknown exit code.</summary>
     public TaskExitException()
-        : this(UnknownExitCode)
-    {
-    }
+        : this(UnknownExitCode) { }
 
     /// <summary>Creates an error with an unknown exit code.</summary>
     /// <param name="message">The error text in one line.</param>
     public TaskExitException(string message)
-        : this(UnknownExitCode, message)
-    {
-    }
+        : this(UnknownExitCode, message) { }
 
     /// <summary>Creates an error with an unknown exit code and a cause.</summary>
     /// <param name="message">The error text in one line.</param>

@@ -10,7 +10,12 @@ namespace Swarm.Scheduler;
 public sealed class PlacementDecision
 {
     private PlacementDecision(
-        ClusterTask task, string nodeId, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes, PlacementFailure? failure)
+        ClusterTask task,
+        string nodeId,
+        IReadOnlyList<GenericResource> claims,
+        IReadOnlyList<VolumeAttachment> volumes,
+        PlacementFailure? failure
+    )
     {
         Task = task;
         NodeId = nodeId;
@@ -58,9 +63,8 @@ public sealed class PlacementDecision
         }
 
         status.State = TaskState.Assigned;
-        status.Message = task.NodeId.Length > 0
-            ? "scheduler confirmed task can run on preassigned node"
-            : "scheduler assigned task to node";
+        status.Message =
+            task.NodeId.Length > 0 ? "scheduler confirmed task can run on preassigned node" : "scheduler assigned task to node";
         task = PendingReason.With(task, "");
         task = Volumes.Count > 0 ? task.WithSelectedVolumes(Volumes) : task;
         ClusterTask placed = Claims.Count > 0 ? task.WithAssignedGenericResources(Claims) : task.ShallowCopy();
@@ -70,8 +74,11 @@ public sealed class PlacementDecision
     }
 
     internal static PlacementDecision On(
-        ClusterTask task, NodeInfo node, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes) =>
-        new(task, node.Id, claims, volumes, null);
+        ClusterTask task,
+        NodeInfo node,
+        IReadOnlyList<GenericResource> claims,
+        IReadOnlyList<VolumeAttachment> volumes
+    ) => new(task, node.Id, claims, volumes, null);
 
     internal static PlacementDecision None(ClusterTask task, PlacementFailure failure) => new(task, "", [], [], failure);
 }

@@ -12,7 +12,15 @@ public static class PlacementPlugins
     /// <value>You can use the same instances in several schedulers, and from several threads.</value>
     public static IReadOnlyList<IPlacementPlugin> Default { get; } =
     [
-        new ResourceFilter(), new PluginFilter(), new ConstraintFilter(), new PlatformFilter(), new HostPortFilter(),
-        new MaxReplicasFilter(), new NetworkReachFilter(), new ClusterVolumeFilter(), new SpreadPlugin(), new BinPackPlugin(),
+        new ResourceFilter(),
+        new PluginFilter(),
+        new ConstraintFilter(),
+        new PlatformFilter(),
+        new HostPortFilter(),
+        new MaxReplicasFilter(),
+        new NetworkReachFilter(),
+        new ClusterVolumeFilter(),
+        new SpreadPlugin(),
+        new BinPackPlugin(),
     ];
 }

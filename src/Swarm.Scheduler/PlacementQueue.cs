@@ -155,8 +155,7 @@ public sealed class PlacementQueue
     /// change, and continues with the other groups. If it is null or returns false, the exception reaches the caller.
     /// </param>
     /// <returns>True if work is left: <paramref name="commit"/> stopped the run, or more explanations must be updated.</returns>
-    public bool Run(
-        DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip = null)
+    public bool Run(DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip = null)
     {
         ArgumentNullException.ThrowIfNull(commit);
         if (Nodes.Networks.TakeFreedNetworks())
@@ -227,8 +226,7 @@ public sealed class PlacementQueue
     // A separate method, because it runs rarely. Otherwise each call of ObjectChanged would allocate memory for the lambda.
     private void FindHelpedGroups(IEnumerable<(string Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
     {
-        bool CanHelp(TaskGroup group) =>
-            hints.Any(h => group.CanBeRejectedBy(h.Plugin) && h.Hint.CanHelp(group.First!, old, now));
+        bool CanHelp(TaskGroup group) => hints.Any(h => group.CanBeRejectedBy(h.Plugin) && h.Hint.CanHelp(group.First!, old, now));
         ExceptionDispatchInfo? error = null;
         foreach (TaskGroup group in _pending.Waiting.All.ToList())
         {
@@ -326,7 +324,11 @@ public sealed class PlacementQueue
     }
 
     private bool RunOrSkip(
-        TaskGroup group, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip)
+        TaskGroup group,
+        DateTimeOffset now,
+        Func<PlacementDecision, PlacementResult> commit,
+        Func<ClusterTask, Exception, bool>? trySkip
+    )
     {
         ClusterTask first = group.First!;
         try
@@ -357,7 +359,8 @@ public sealed class PlacementQueue
         }
 
         _onlyNodes.Remove(group, out List<NodeInfo>? only);
-        PlacementFailure? failure = group.NodeId.Length > 0 ? Confirm(group, now, Commit) : _placer.Place(() => group.First, now, Commit, only);
+        PlacementFailure? failure =
+            group.NodeId.Length > 0 ? Confirm(group, now, Commit) : _placer.Place(() => group.First, now, Commit, only);
         if (only is not null && !stopped && !group.IsEmpty)
         {
             _pending.SetWaiting(group, isExplained: false);

@@ -95,20 +95,21 @@ internal sealed class PluginSet
         return new PlacementFailure(counts, dependsOnLoad ? remedies | NodeChangeKinds.Load : remedies);
     }
 
-    private static PlacementReason ReasonOf(IFilterPlugin filter) => filter switch
-    {
-        ReadyFilter => PlacementReason.NodeNotReady,
-        DescribedFilter => PlacementReason.NodeNotDescribed,
-        ResourceFilter => PlacementReason.InsufficientResources,
-        PluginFilter => PlacementReason.MissingPlugin,
-        ConstraintFilter => PlacementReason.ConstraintNotMet,
-        PlatformFilter => PlacementReason.UnsupportedPlatform,
-        HostPortFilter => PlacementReason.HostPortInUse,
-        MaxReplicasFilter => PlacementReason.MaxReplicasReached,
-        NetworkReachFilter => PlacementReason.NetworkNotReachable,
-        ClusterVolumeFilter => PlacementReason.VolumeNotAvailable,
-        _ => PlacementReason.Other,
-    };
+    private static PlacementReason ReasonOf(IFilterPlugin filter) =>
+        filter switch
+        {
+            ReadyFilter => PlacementReason.NodeNotReady,
+            DescribedFilter => PlacementReason.NodeNotDescribed,
+            ResourceFilter => PlacementReason.InsufficientResources,
+            PluginFilter => PlacementReason.MissingPlugin,
+            ConstraintFilter => PlacementReason.ConstraintNotMet,
+            PlatformFilter => PlacementReason.UnsupportedPlatform,
+            HostPortFilter => PlacementReason.HostPortInUse,
+            MaxReplicasFilter => PlacementReason.MaxReplicasReached,
+            NetworkReachFilter => PlacementReason.NetworkNotReachable,
+            ClusterVolumeFilter => PlacementReason.VolumeNotAvailable,
+            _ => PlacementReason.Other,
+        };
 }
 
 /// <summary>Checks a list of placement plugins, so that a mistake in a host program is found when it starts.</summary>

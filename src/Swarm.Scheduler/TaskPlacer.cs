@@ -96,7 +96,11 @@ public sealed class TaskPlacer
     /// <param name="only">The nodes to check, without placement preferences. Null means all nodes.</param>
     /// <returns>The reason why the last task got no node, if all nodes were checked. Otherwise null.</returns>
     internal PlacementFailure? Place(
-        Func<ClusterTask?> getNext, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, List<NodeInfo>? only = null)
+        Func<ClusterTask?> getNext,
+        DateTimeOffset now,
+        Func<PlacementDecision, PlacementResult> commit,
+        List<NodeInfo>? only = null
+    )
     {
         if (getNext() is not { } first)
         {
@@ -106,7 +110,8 @@ public sealed class TaskPlacer
         var context = new PlacementContext(first, Objects);
         var group = new GroupContext(Nodes, Plugins, context, now);
         IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);
-        ICandidates candidates = only is not null ? group.Rank([], only)
+        ICandidates candidates =
+            only is not null ? group.Rank([], only)
             : labels.Count > 0 ? new PreferenceTree(group, labels)
             : group.Rank(CandidateOrder.Of(group), []);
         ClusterTask task = first;
@@ -154,8 +159,13 @@ public sealed class TaskPlacer
         return false;
     }
 
-    private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context) => PlacementDecision.On(
-        task, node, Plugins.Reserve(context, node), Nodes.Volumes.Select(context.Requirements.Volumes, node.Node, out _));
+    private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context) =>
+        PlacementDecision.On(
+            task,
+            node,
+            Plugins.Reserve(context, node),
+            Nodes.Volumes.Select(context.Requirements.Volumes, node.Node, out _)
+        );
 
     internal void Book(PlacementDecision decision, DateTimeOffset now)
     {

@@ -30,7 +30,11 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
     /// <param name="logger">Receives errors. Default: no logs.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public SwarmEndpoints(
-        SwarmClient client, SwarmEndpointsOptions? options = null, TimeProvider? time = null, ILogger<SwarmEndpoints>? logger = null)
+        SwarmClient client,
+        SwarmEndpointsOptions? options = null,
+        TimeProvider? time = null,
+        ILogger<SwarmEndpoints>? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         options ??= new SwarmEndpointsOptions();
@@ -58,7 +62,8 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
             found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId)) { IsBalanced = _tables.AreBalancers(endpoints) };
 
             // Incomplete tables would give a wrong reason.
-            problem = serviceId is not null && _follower.Loaded.IsCompleted ? _tables.TakeProblem(serviceId, query, endpoints.Count > 0) : null;
+            problem =
+                serviceId is not null && _follower.Loaded.IsCompleted ? _tables.TakeProblem(serviceId, query, endpoints.Count > 0) : null;
         }
 
         if (problem is not null)

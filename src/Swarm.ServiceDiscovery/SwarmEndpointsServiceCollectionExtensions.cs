@@ -46,9 +46,12 @@ public static class SwarmEndpointsServiceCollectionExtensions
         SwarmEndpointsOptions options = services.GetRequiredService<IOptions<SwarmEndpointsOptions>>().Value;
         TimeProvider? time = services.GetService<TimeProvider>();
         SwarmClient? own = options.ClientFile is { Length: > 0 } file ? SwarmClient.FromFile(file, time) : null;
-        SwarmClient client = own ?? services.GetService<SwarmClient>() ?? throw new SwarmException(
-            SwarmErrorCode.InvalidArgument,
-            "service discovery has no connection to a cluster. Set SwarmEndpointsOptions.ClientFile, or add a SwarmClient to the services");
+        SwarmClient client = own
+            ?? services.GetService<SwarmClient>()
+            ?? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "service discovery has no connection to a cluster. Set SwarmEndpointsOptions.ClientFile, or add a SwarmClient to the services"
+            );
         return new SwarmEndpoints(client, options, time, services.GetService<ILogger<SwarmEndpoints>>()) { OwnedClient = own };
     }
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+
 namespace Swarm.Store;
 
 /// <summary>The state and the operations that a controller can use when a leadership term starts.</summary>

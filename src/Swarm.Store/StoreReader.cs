@@ -10,9 +10,7 @@ namespace Swarm.Store;
 /// <summary>The base class of all readers of the store.</summary>
 public abstract class StoreReader : IStoreReader, IHostnameIndex
 {
-    private protected StoreReader()
-    {
-    }
+    private protected StoreReader() { }
 
     /// <inheritdoc/>
     public abstract ulong Index { get; }

@@ -38,10 +38,21 @@ public sealed class StoreView : StoreReader
     public static StoreView FromSnapshot(ulong index, StoreSnapshot snapshot)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
-        return FromObjects(index, Enumerable.Empty<IStoreObject>()
-            .Concat(snapshot.Nodes).Concat(snapshot.Services).Concat(snapshot.Networks).Concat(snapshot.Tasks)
-            .Concat(snapshot.Clusters).Concat(snapshot.Secrets).Concat(snapshot.Configs)
-            .Concat(snapshot.Extensions).Concat(snapshot.Resources).Concat(snapshot.Volumes));
+        return FromObjects(
+            index,
+            Enumerable
+                .Empty<IStoreObject>()
+                .Concat(snapshot.Nodes)
+                .Concat(snapshot.Services)
+                .Concat(snapshot.Networks)
+                .Concat(snapshot.Tasks)
+                .Concat(snapshot.Clusters)
+                .Concat(snapshot.Secrets)
+                .Concat(snapshot.Configs)
+                .Concat(snapshot.Extensions)
+                .Concat(snapshot.Resources)
+                .Concat(snapshot.Volumes)
+        );
     }
 
     /// <summary>
@@ -118,7 +129,10 @@ public sealed class StoreView : StoreReader
         {
             foreach ((IdKey _, IStoreObject? old, IStoreObject? current) in TreeComparison.Compare(before.Objects, after.Objects))
             {
-                ChangeAction action = old is null ? ChangeAction.Create : current is null ? ChangeAction.Remove : ChangeAction.Update;
+                ChangeAction action =
+                    old is null ? ChangeAction.Create
+                    : current is null ? ChangeAction.Remove
+                    : ChangeAction.Update;
                 yield return new(action, old, current);
             }
         }

@@ -51,7 +51,8 @@ public sealed class StoreWriter : IAsyncDisposable
         Mailbox mailbox,
         ulong seed,
         ILogger? logger = null,
-        StoreView? start = null)
+        StoreView? start = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(proposer);
@@ -67,7 +68,11 @@ public sealed class StoreWriter : IAsyncDisposable
         _counters = _core.Counters;
         Feed = new(_committed);
         _timer = mailbox.Time.CreateTimer(
-            static state => ((StoreWriter)state!).PostPump(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((StoreWriter)state!).PostPump(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>Occurs when this manager started or stopped leading. At the start, Head and the controllers are ready.</summary>
@@ -117,7 +122,10 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <see cref="SwarmErrorCode.ResourceExhausted"/>: the change is larger than a log entry can be, or the queue is full.
     /// </exception>
     public Task<T> SubmitAsync<T>(
-        string name, Func<IStoreTransaction, Func<IStoreReader, T>> command, CancellationToken cancellationToken = default)
+        string name,
+        Func<IStoreTransaction, Func<IStoreReader, T>> command,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(command);
         return Submit(new WriterCommand<T>(name, command), cancellationToken);
@@ -142,7 +150,8 @@ public sealed class StoreWriter : IAsyncDisposable
                 command(tx);
                 return static _ => true;
             },
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -177,31 +186,36 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>Runs all controllers in the next turn, even if nothing changed.</summary>
-    public void Wake() => _mailbox.Post(() =>
-    {
-        _core.Wake();
-        Pump();
-    });
+    public void Wake() =>
+        _mailbox.Post(() =>
+        {
+            _core.Wake();
+            Pump();
+        });
 
     /// <summary>Stops the writer: waiting commands fail, and the feed ends. Does not stop the proposer.</summary>
     /// <returns>A task that completes when all commands have a result.</returns>
-    public ValueTask DisposeAsync() => new(_mailbox.InvokeAsync(() =>
-    {
-        if (!_stopped)
-        {
-            _stopped = true;
-            _core.Stop();
-            Pump();
-            _timer.Dispose();
-            Feed.Complete();
-        }
+    public ValueTask DisposeAsync() =>
+        new(
+            _mailbox.InvokeAsync(() =>
+            {
+                if (!_stopped)
+                {
+                    _stopped = true;
+                    _core.Stop();
+                    Pump();
+                    _timer.Dispose();
+                    Feed.Complete();
+                }
 
-        return true;
-    }));
+                return true;
+            })
+        );
 
-    private Task<T> Submit<T>(WriterCommand<T> command, CancellationToken cancellationToken) => CommandActivity.IsRequested
-        ? CommandActivity.RunAsync(command.Name, () => Enqueue(command, cancellationToken))
-        : Enqueue(command, cancellationToken);
+    private Task<T> Submit<T>(WriterCommand<T> command, CancellationToken cancellationToken) =>
+        CommandActivity.IsRequested
+            ? CommandActivity.RunAsync(command.Name, () => Enqueue(command, cancellationToken))
+            : Enqueue(command, cancellationToken);
 
     private Task<T> Enqueue<T>(WriterCommand<T> command, CancellationToken cancellationToken)
     {
@@ -223,11 +237,12 @@ public sealed class StoreWriter : IAsyncDisposable
         return command.Result;
     }
 
-    private void PostPump() => _mailbox.Post(() =>
-    {
-        _armedFor = null;
-        Pump();
-    });
+    private void PostPump() =>
+        _mailbox.Post(() =>
+        {
+            _armedFor = null;
+            Pump();
+        });
 
     // Runs after each input. The turn is posted instead of called, so that it includes all inputs that are already in the mailbox.
     private void Pump()
@@ -343,14 +358,15 @@ public sealed class StoreWriter : IAsyncDisposable
 
         public void SnapshotRequested(Action<StoreView> callback) => Post(() => callback(writer.Committed));
 
-        private void Post(Action input) => writer._mailbox.Post(() =>
-        {
-            if (!writer._stopped)
+        private void Post(Action input) =>
+            writer._mailbox.Post(() =>
             {
-                input();
-                writer.Pump();
-            }
-        });
+                if (!writer._stopped)
+                {
+                    input();
+                    writer.Pump();
+                }
+            });
     }
 }
 

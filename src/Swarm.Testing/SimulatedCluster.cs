@@ -46,7 +46,10 @@ public sealed class SimulatedCluster
         Network = new SimulatedNetwork(Loop);
         _seeds = Loop.ForkRandom();
         _issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
-        _rpcNetwork = new InMemoryNetwork(new InMemoryNetworkOptions { Policy = Network, Issuer = _issuer }, _loggers.CreateLogger<InMemoryNetwork>());
+        _rpcNetwork = new InMemoryNetwork(
+            new InMemoryNetworkOptions { Policy = Network, Issuer = _issuer },
+            _loggers.CreateLogger<InMemoryNetwork>()
+        );
         _operator = Loop.AddHost("operator").Create("operator");
         _supervisor = Loop.AddHost("supervisor").Create("supervisor");
         for (int i = 0; i <= _options.Workers; i++)
@@ -85,7 +88,9 @@ public sealed class SimulatedCluster
     public void Start()
     {
         StartNode(Manager, join: false);
-        IRpcConnection control = _rpcNetwork.AddHost(Manager.Name, _operator).CreateConnector(RpcTrust.Mutual(Manager.Node!.Credentials))
+        IRpcConnection control = _rpcNetwork
+            .AddHost(Manager.Name, _operator)
+            .CreateConnector(RpcTrust.Mutual(Manager.Node!.Credentials))
             .Connect(Manager.Address, SwarmRoleNames.Manager);
         Client = new SwarmClient(control.Invoker, _operator.Time);
         Call(() => Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)); // Succeeds when the cluster exists.
@@ -94,8 +99,10 @@ public sealed class SimulatedCluster
             StartNode(worker, join: true);
         }
 
-        Require(Loop.RunUntil(() => State.All<Node>().Count(
-            n => n.Status?.State == NodeStatus.Types.State.Ready) == _nodes.Count, CallTimeout), "all nodes are READY");
+        Require(
+            Loop.RunUntil(() => State.All<Node>().Count(n => n.Status?.State == NodeStatus.Types.State.Ready) == _nodes.Count, CallTimeout),
+            "all nodes are READY"
+        );
         Network.Options.MinDelay = _options.Network.MinDelay;
         Network.Options.MaxDelay = _options.Network.MaxDelay;
         Network.Options.LossProbability = _options.Network.LossProbability;
@@ -121,7 +128,8 @@ public sealed class SimulatedCluster
         if (node == Manager || !node.IsUp)
         {
             throw new InvalidOperationException(
-                $"{node.Name} cannot crash. It is the manager, which has its state only in memory, or it does not run.");
+                $"{node.Name} cannot crash. It is the manager, which has its state only in memory, or it does not run."
+            );
         }
 
         node.Host!.Crash();
@@ -155,8 +163,10 @@ public sealed class SimulatedCluster
     /// <exception cref="InvalidOperationException"><see cref="SimulatedClusterOptions.Log"/> is null.</exception>
     public void LoseLeadership(TimeSpan after)
     {
-        FaultyProposer log = Manager.Log ?? throw new InvalidOperationException(
-            "The manager cannot lose its leadership with the default log. Set SimulatedClusterOptions.Log.");
+        FaultyProposer log = Manager.Log
+            ?? throw new InvalidOperationException(
+                "The manager cannot lose its leadership with the default log. Set SimulatedClusterOptions.Log."
+            );
         _supervisor.Post(async () =>
         {
             await Task.Delay(after, _supervisor.Time);
@@ -202,16 +212,24 @@ public sealed class SimulatedCluster
 
         if (!Loop.RunUntil(LooksConverged, timeout))
         {
-            throw new InvalidOperationException($"seed {Loop.Seed}: not converged after {timeout}: {ClusterInvariants.FindDifference(State, Workload)}");
+            throw new InvalidOperationException(
+                $"seed {Loop.Seed}: not converged after {timeout}: {ClusterInvariants.FindDifference(State, Workload)}"
+            );
         }
     }
 
     private void StartNode(SimulatedClusterNode node, bool join)
     {
-        SimulatedHost host = Loop.AddHost(node.Name, join ? _seeds.NextTimeSpan(-_options.MaxClockOffset, _options.MaxClockOffset) : TimeSpan.Zero);
+        SimulatedHost host = Loop.AddHost(
+            node.Name,
+            join ? _seeds.NextTimeSpan(-_options.MaxClockOffset, _options.MaxClockOffset) : TimeSpan.Zero
+        );
         node.Host = host;
         InMemoryHost rpcHost = _rpcNetwork.AddHost(node.Name, host.Create("network"));
-        var executor = new InProcessExecutor(host, new InProcessExecutorOptions { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes });
+        var executor = new InProcessExecutor(
+            host,
+            new InProcessExecutorOptions { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes }
+        );
         Workload.RegisterOn(executor, node.Name);
         node.Node = new SwarmNode(
             new SwarmNodeOptions
@@ -234,7 +252,9 @@ public sealed class SimulatedCluster
                 Mailboxes = host,
                 Ids = new SeededIdGenerator(_seeds.Fork()),
                 Seed = _seeds.NextUInt64(),
-                Proposer = _options.Log is { } faults ? mailbox => Manager.Log = new FaultyProposer(mailbox, _seeds.NextUInt64(), faults) : null,
+                Proposer = _options.Log is { } faults
+                    ? mailbox => Manager.Log = new FaultyProposer(mailbox, _seeds.NextUInt64(), faults)
+                    : null,
                 Manager = new SwarmManagerOptions
                 {
                     Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
@@ -242,7 +262,8 @@ public sealed class SimulatedCluster
                 },
                 Agent = new SwarmAgentOptions { VolumePlugins = _options.Storage?.CreatePlugins(node.Name), VolumeDirectory = "/volumes" },
                 Loggers = _loggers,
-            });
+            }
+        );
         Task started = node.Node.StartAsync();
         if (node == Manager)
         {
@@ -257,17 +278,19 @@ public sealed class SimulatedCluster
 
     // Restarts a worker that could not reach its manager, as a service manager such as systemd does. Any other error at the start fails the
     // simulation.
-    private void RestartIfStartFails(SimulatedClusterNode node, SimulatedHost host, Task started) => host.Create("watch").Post(async () =>
-    {
-        try
-        {
-            await started;
-        }
-        catch (SwarmException e) when (e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded)
-        {
-            _supervisor.Post(() => RestartAsync(node, host));
-        }
-    });
+    private void RestartIfStartFails(SimulatedClusterNode node, SimulatedHost host, Task started) =>
+        host.Create("watch")
+            .Post(async () =>
+            {
+                try
+                {
+                    await started;
+                }
+                catch (SwarmException e) when (e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded)
+                {
+                    _supervisor.Post(() => RestartAsync(node, host));
+                }
+            });
 
     private async void RestartAsync(SimulatedClusterNode node, SimulatedHost failed)
     {

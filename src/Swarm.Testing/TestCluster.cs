@@ -38,7 +38,10 @@ public sealed class TestCluster : IAsyncDisposable
         _options = options;
         _mailboxes = new TestClusterMailboxes(options.Time);
         _clock = new TestClusterClock(_mailboxes, options.Advance ?? (options.Time is FakeTimeProvider fake ? fake.Advance : null));
-        _network = new InMemoryNetwork(new InMemoryNetworkOptions { Policy = _links }, logger: options.Loggers.CreateLogger<InMemoryNetwork>());
+        _network = new InMemoryNetwork(
+            new InMemoryNetworkOptions { Policy = _links },
+            logger: options.Loggers.CreateLogger<InMemoryNetwork>()
+        );
         _watch = new TestClusterWatch(() => FindLeader()?.Node!.Manager!.Writer, Workload);
     }
 
@@ -49,13 +52,17 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException">
     /// The cluster has no leader now. After a leader ended, <see cref="ConvergeAsync"/> waits for the next one.
     /// </exception>
-    public TestClusterNode Leader => FindLeader() ?? throw new InvalidOperationException(
-        "The cluster has no leader now. Wait for the next one with ConvergeAsync or WaitUntilAsync. It needs a majority of the managers.");
+    public TestClusterNode Leader =>
+        FindLeader()
+        ?? throw new InvalidOperationException(
+            "The cluster has no leader now. Wait for the next one with ConvergeAsync or WaitUntilAsync. It needs a majority of the managers."
+        );
 
     /// <summary>Gets a client of the cluster. It calls the leader, or another running manager while there is no leader.</summary>
     /// <value>Another client after the end of that manager. So read this property again for each call.</value>
     /// <exception cref="InvalidOperationException">No manager runs.</exception>
-    public SwarmClient Client => (FindLeader() ?? _nodes.Find(static n => n.Node?.Manager is not null))?.Node!.Client
+    public SwarmClient Client =>
+        (FindLeader() ?? _nodes.Find(static n => n.Node?.Manager is not null))?.Node!.Client
         ?? throw new InvalidOperationException("No manager runs. Start one with StartAsync.");
 
     /// <summary>Gets the running tasks of the services that <see cref="TestWorkload.Service"/> describes.</summary>
@@ -187,8 +194,11 @@ public sealed class TestCluster : IAsyncDisposable
     public Task AdvanceAsync(TimeSpan duration)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
-        return _clock.IsFake ? _clock.AdvanceAsync(duration) : throw new InvalidOperationException(
-            "The clock of this cluster is not a fake clock. Set TestClusterOptions.Time to a FakeTimeProvider, or set TestClusterOptions.Advance.");
+        return _clock.IsFake
+            ? _clock.AdvanceAsync(duration)
+            : throw new InvalidOperationException(
+                "The clock of this cluster is not a fake clock. Set TestClusterOptions.Time to a FakeTimeProvider, or set TestClusterOptions.Advance."
+            );
     }
 
     /// <summary>
@@ -237,7 +247,8 @@ public sealed class TestCluster : IAsyncDisposable
         WaitUntilAsync(
             "the cluster is converged",
             state => ClusterInvariants.FindDifference(state, Workload) is null && !HasLostTasks(state),
-            timeout);
+            timeout
+        );
 
     /// <summary>Stops all nodes.</summary>
     /// <returns>A task that completes when all nodes have stopped.</returns>
@@ -252,19 +263,23 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     // An isolated leader does not know at once that another manager leads. The newest term is the valid one.
-    private TestClusterNode? FindLeader() => _nodes
-        .Where(static node => node.Node?.Manager is { Writer.IsLeading: true })
-        .MaxBy(static node => node.Node!.Manager!.Writer.LeadingTerm);
+    private TestClusterNode? FindLeader() =>
+        _nodes
+            .Where(static node => node.Node?.Manager is { Writer.IsLeading: true })
+            .MaxBy(static node => node.Node!.Manager!.Writer.LeadingTerm);
 
     // Whether the leader does not know yet that it has lost a node with tasks.
-    private bool HasLostTasks(StoreView state) => FindLeader() is { } leader && _nodes.Exists(node =>
-        (node.Node is null || !_links.AreConnected(node.Name, leader.Name))
-        && state.Get<Node>(node.Id) is { Status.State: not NodeStatus.Types.State.Down }
-        && state.TasksByNode(node.Id).Any(static task => task.ObservedState() == TaskState.Running));
+    private bool HasLostTasks(StoreView state) =>
+        FindLeader() is { } leader
+        && _nodes.Exists(node =>
+            (node.Node is null || !_links.AreConnected(node.Name, leader.Name))
+            && state.Get<Node>(node.Id) is { Status.State: not NodeStatus.Types.State.Down }
+            && state.TasksByNode(node.Id).Any(static task => task.ObservedState() == TaskState.Running)
+        );
 
     // A node connects again when it has described itself for the first time.
-    private static int CountReady(StoreView state) => state.All<Node>().Count(
-        static node => node is { Status.State: NodeStatus.Types.State.Ready, Description.Engine: not null });
+    private static int CountReady(StoreView state) =>
+        state.All<Node>().Count(static node => node is { Status.State: NodeStatus.Types.State.Ready, Description.Engine: not null });
 
     private SwarmNode RequireRunning(TestClusterNode node)
     {
@@ -299,7 +314,8 @@ public sealed class TestCluster : IAsyncDisposable
     private async Task StartAsync(TestClusterNode node, string joinToken)
     {
         // Any manager can accept the node. A node that has joined before finds the managers itself if none of them is known here.
-        string join = joinToken.Length == 0 ? "" : (FindLeader() ?? _nodes.Find(n => n != node && n.Node?.Manager is not null))?.Address ?? "";
+        string join =
+            joinToken.Length == 0 ? "" : (FindLeader() ?? _nodes.Find(n => n != node && n.Node?.Manager is not null))?.Address ?? "";
         var process = new TestNodeProcess(node.Name, _mailboxes);
         node.Executors ??= _options.Executors(node.Name);
         InMemoryHost host = _network.AddHost(node.Name, process.Create("network"));
@@ -322,8 +338,9 @@ public sealed class TestCluster : IAsyncDisposable
             Loggers = _options.Loggers,
         };
         TestNodeProgram? program = _options.ConfigureNode is { } configure
-            ? new TestNodeProgram(
-                options, dependencies, builder => configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name))))
+            ? new TestNodeProgram(options, dependencies, builder =>
+                configure(builder.UseInProcessExecutor(e => Workload.RegisterOn(e, node.Name)))
+            )
             : null;
         SwarmNode started = program?.Node ?? new SwarmNode(options, dependencies);
         node.Started(started, process, program);
@@ -351,6 +368,5 @@ internal sealed class TestClusterLinks : ILinkPolicy
 
     public bool AreConnected(string a, string b) => a == b || !(_isolated.ContainsKey(a) || _isolated.ContainsKey(b));
 
-    public LinkDecision Decide(string from, string to, int size) =>
-        AreConnected(from, to) ? LinkDecision.Deliver() : LinkDecision.Drop();
+    public LinkDecision Decide(string from, string to, int size) => AreConnected(from, to) ? LinkDecision.Deliver() : LinkDecision.Drop();
 }

@@ -48,7 +48,8 @@ internal sealed class Cgroup(string path)
             string? line = key is null
                 ? File.ReadAllText(System.IO.Path.Combine(path, file)).Trim()
                 : File.ReadLines(System.IO.Path.Combine(path, file))
-                    .FirstOrDefault(line => line.StartsWith(key + " ", StringComparison.Ordinal))?[(key.Length + 1)..];
+                    .FirstOrDefault(line => line.StartsWith(key + " ", StringComparison.Ordinal))
+                    ?[(key.Length + 1)..];
             return long.TryParse(line, NumberStyles.None, CultureInfo.InvariantCulture, out long number) ? number : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

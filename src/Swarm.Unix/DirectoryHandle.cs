@@ -138,7 +138,10 @@ public sealed class DirectoryHandle : IDisposable
         }
 
         SafeFileHandle handle = LibC.TryOpen(
-            parent, name, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY | ProcessorConstants.Current.O_NOFOLLOW);
+            parent,
+            name,
+            Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY | ProcessorConstants.Current.O_NOFOLLOW
+        );
         return handle.IsInvalid ? throw Failure($"cannot open directory {path}") : new DirectoryHandle(handle, path);
     }
 

@@ -89,7 +89,8 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
             BitConverter.ToUInt64(buffer[InodeOffset..]),
             BitConverter.ToUInt32(buffer[UserOffset..]),
             BitConverter.ToUInt32(buffer[GroupOffset..]),
-            (UnixFileMode)(mode & PermissionMask))
+            (UnixFileMode)(mode & PermissionMask)
+        )
         {
             MountId = (BitConverter.ToUInt32(buffer) & Linux.STATX_MNT_ID) != 0 ? BitConverter.ToUInt64(buffer[MountOffset..]) : 0,
         };

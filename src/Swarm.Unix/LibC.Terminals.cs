@@ -17,8 +17,7 @@ internal static unsafe partial class LibC
     /// <exception cref="IOException">The terminal cannot be created.</exception>
     public static (SafeFileHandle Master, string Path) CreateTerminal()
     {
-        var master = new SafeFileHandle(
-            posix_openpt(Linux.O_RDWR | Linux.O_NOCTTY | Linux.O_NONBLOCK | Linux.O_CLOEXEC), ownsHandle: true);
+        var master = new SafeFileHandle(posix_openpt(Linux.O_RDWR | Linux.O_NOCTTY | Linux.O_NONBLOCK | Linux.O_CLOEXEC), ownsHandle: true);
         byte[] name = new byte[MaxTerminalName];
         fixed (byte* buffer = name)
         {

@@ -34,8 +34,7 @@ internal static unsafe partial class LibC
     }
 
     /// <summary>Opens a file. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
-    public static SafeFileHandle TryOpen(string path, int flags, uint mode = 0) =>
-        TryOpen(CurrentDirectory, ToCString(path), flags, mode);
+    public static SafeFileHandle TryOpen(string path, int flags, uint mode = 0) => TryOpen(CurrentDirectory, ToCString(path), flags, mode);
 
     /// <summary>Opens a file in a directory. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
     public static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
@@ -44,8 +43,7 @@ internal static unsafe partial class LibC
         do
         {
             descriptor = openat(directory, in MemoryMarshal.GetReference(name), flags | Linux.O_CLOEXEC, mode);
-        }
-        while (descriptor < 0 && Marshal.GetLastPInvokeError() == Linux.EINTR);
+        } while (descriptor < 0 && Marshal.GetLastPInvokeError() == Linux.EINTR);
         return new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
@@ -115,8 +113,7 @@ internal static unsafe partial class LibC
         do
         {
             result = call(file);
-        }
-        while (result < 0 && Marshal.GetLastPInvokeError() == Linux.EINTR);
+        } while (result < 0 && Marshal.GetLastPInvokeError() == Linux.EINTR);
         return result;
     }
 

@@ -61,7 +61,7 @@ internal static class SocketCopies
     private static bool IsOnSharedMount(string path)
     {
         string id = FormattableString.Invariant($"{FileStatus.Get(path).MountId} ");
-        return File.ReadLines("/proc/self/mountinfo").Any(line => line.StartsWith(id, StringComparison.Ordinal)
-            && line.Contains(" shared:", StringComparison.Ordinal));
+        return File.ReadLines("/proc/self/mountinfo")
+            .Any(line => line.StartsWith(id, StringComparison.Ordinal) && line.Contains(" shared:", StringComparison.Ordinal));
     }
 }

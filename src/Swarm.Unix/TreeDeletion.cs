@@ -74,17 +74,18 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     {
         byte[] buffer = new byte[BufferBytes];
         int retries = 0;
-        for (bool some = true; some;)
+        for (bool some = true; some; )
         {
             some = false;
             int moved = _moved;
             _ = LibC.lseek(directory, 0, 0);
             while (ReadEntries(directory, buffer) is > 0 and int length)
             {
-                for (int offset = 0; offset < length;)
+                for (int offset = 0; offset < length; )
                 {
                     // struct linux_dirent64: inode (8 bytes), offset (8), length of this entry (2), type (1), name.
-                    const int lengthOffset = 16, nameOffset = 19;
+                    const int lengthOffset = 16,
+                        nameOffset = 19;
                     int size = BinaryPrimitives.ReadUInt16LittleEndian(buffer.AsSpan(offset + lengthOffset));
                     ReadOnlySpan<byte> text = buffer.AsSpan(offset + nameOffset, size - nameOffset);
                     byte[] entry = text[..(text.IndexOf((byte)0) + 1)].ToArray();

@@ -12,15 +12,21 @@ internal static partial class GatewayLog
     [LoggerMessage(EventId = 1101, Level = LogLevel.Warning, Message = "{Problem}")]
     public static partial void ServiceNotPublished(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 1102, Level = LogLevel.Error,
-        Message = "cannot update the published services. The last ones stay in use: {Reason}")]
+    [LoggerMessage(
+        EventId = 1102,
+        Level = LogLevel.Error,
+        Message = "cannot update the published services. The last ones stay in use: {Reason}"
+    )]
     public static partial void ServicesNotUpdated(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 1103, Level = LogLevel.Debug, Message = "published {Services} services with {Endpoints} endpoints")]
     public static partial void ServicesUpdated(ILogger logger, int services, int endpoints);
 
-    [LoggerMessage(EventId = 1104, Level = LogLevel.Warning,
-        Message = "the gateway cannot get the certificates. The last ones stay in use: {Reason}")]
+    [LoggerMessage(
+        EventId = 1104,
+        Level = LogLevel.Warning,
+        Message = "the gateway cannot get the certificates. The last ones stay in use: {Reason}"
+    )]
     public static partial void CertificatesNotUpdated(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "the gateway cannot use the new certificate of {Host}: {Reason}")]
@@ -29,7 +35,10 @@ internal static partial class GatewayLog
     [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway serves HTTP at {Http} and HTTPS at {Https}")]
     public static partial void GatewayStarted(ILogger logger, string http, string https);
 
-    [LoggerMessage(EventId = 1107, Level = LogLevel.Warning,
-        Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses")]
+    [LoggerMessage(
+        EventId = 1107,
+        Level = LogLevel.Warning,
+        Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses"
+    )]
     public static partial void RequestLoops(ILogger logger, string service);
 }

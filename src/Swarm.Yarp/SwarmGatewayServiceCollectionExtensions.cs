@@ -30,12 +30,16 @@ public static class SwarmGatewayServiceCollectionExtensions
             services.AddHostedService(s => new GatewayServer(
                 http ?? new IPEndPoint(IPAddress.IPv6Any, 80),
                 https ?? new IPEndPoint(IPAddress.IPv6Any, 443),
-                s.GetService<SwarmClient>() ?? throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, "a gateway must run in a node of the cluster. Also call AddSwarmNode"),
+                s.GetService<SwarmClient>()
+                    ?? throw new SwarmException(
+                        SwarmErrorCode.InvalidArgument,
+                        "a gateway must run in a node of the cluster. Also call AddSwarmNode"
+                    ),
                 s.GetService<ISwarmEndpoints>(),
                 s.GetRequiredService<GatewayTraffic>(),
                 s.GetService<TimeProvider>() ?? TimeProvider.System,
-                s.GetRequiredService<ILoggerFactory>()));
+                s.GetRequiredService<ILoggerFactory>()
+            ));
         }
 
         return services;

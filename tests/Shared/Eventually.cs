@@ -22,8 +22,10 @@ internal static class Eventually
     /// <param name="state">Describes the current state, for the error.</param>
     /// <param name="what">The expected result. Default: the code of the condition.</param>
     public static Task TrueAsync(
-        Func<bool> condition, Func<string>? state = null, [CallerArgumentExpression(nameof(condition))] string what = "") =>
-        WaitAsync(what, ShortInterval, () => Task.FromResult(condition()), () => Task.FromResult(state?.Invoke() ?? ""));
+        Func<bool> condition,
+        Func<string>? state = null,
+        [CallerArgumentExpression(nameof(condition))] string what = ""
+    ) => WaitAsync(what, ShortInterval, () => Task.FromResult(condition()), () => Task.FromResult(state?.Invoke() ?? ""));
 
     private static async Task WaitAsync(string what, TimeSpan interval, Func<Task<bool>> condition, Func<Task<string>> state)
     {

@@ -28,7 +28,13 @@ internal static class TestPorts
             try
             {
                 var claim = new FileStream(
-                    Path.Combine(directory, $"{port}"), FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, 1, FileOptions.DeleteOnClose);
+                    Path.Combine(directory, $"{port}"),
+                    FileMode.OpenOrCreate,
+                    FileAccess.Write,
+                    FileShare.None,
+                    1,
+                    FileOptions.DeleteOnClose
+                );
                 using var listener = new TcpListener(IPAddress.Loopback, port);
                 listener.Start();
                 lock (Locks)

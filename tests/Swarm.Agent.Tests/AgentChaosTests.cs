@@ -56,7 +56,12 @@ public sealed class AgentChaosTests
     }
 
     private static void Disturb(
-        AgentWorld world, FakeManager[] managers, SeededRandom chance, SortedDictionary<string, ClusterTask> desired, ref int names)
+        AgentWorld world,
+        FakeManager[] managers,
+        SeededRandom chance,
+        SortedDictionary<string, ClusterTask> desired,
+        ref int names
+    )
     {
         FakeManager manager = managers[chance.Next(managers.Length)];
         switch (chance.Next(10))
@@ -118,7 +123,11 @@ public sealed class AgentChaosTests
     }
 
     private static bool IsAsWanted(ClusterTask task, ClusterTaskStatus? reported, FakeWork? work) =>
-        reported is not null && work is not null && (task.DesiredState == TaskState.Running
-            ? reported.State == TaskState.Running == work.IsRunning && (work.IsRunning || reported.State.IsTerminal())
-            : reported.State.IsTerminal() && !work.IsRunning);
+        reported is not null
+        && work is not null
+        && (
+            task.DesiredState == TaskState.Running
+                ? reported.State == TaskState.Running == work.IsRunning && (work.IsRunning || reported.State.IsTerminal())
+                : reported.State.IsTerminal() && !work.IsRunning
+        );
 }

@@ -169,7 +169,8 @@ public sealed class AgentRestartTests
         Assert.Equal(
             "this node still has tasks for the runtime 'fake', but was started without this executor. "
                 + "Start it with the executor, or let it leave the cluster",
-            _manager.Session.Request.Description.GetProblem());
+            _manager.Session.Request.Description.GetProblem()
+        );
         _world.Stop(drain: false);
 
         _world.Executors = executors;

@@ -12,18 +12,20 @@ namespace Swarm.Api.Tests;
 internal static class Contracts
 {
     public static IReadOnlyList<FileDescriptor> Files { get; } =
-        [.. typeof(Node).Assembly.GetTypes()
+    [
+        .. typeof(Node)
+            .Assembly.GetTypes()
             .Select(t => t.GetProperty("Descriptor", BindingFlags.Public | BindingFlags.Static, null, typeof(FileDescriptor), [], null))
             .OfType<PropertyInfo>()
             .Select(p => (FileDescriptor)p.GetValue(null)!)
             .Where(f => f.Package != "csi.v1")
-            .OrderBy(f => f.Name, StringComparer.Ordinal)];
+            .OrderBy(f => f.Name, StringComparer.Ordinal),
+    ];
 
-    public static IReadOnlyList<MessageDescriptor> Messages { get; } =
-        [.. Files.SelectMany(f => f.MessageTypes).SelectMany(WithNested)];
+    public static IReadOnlyList<MessageDescriptor> Messages { get; } = [.. Files.SelectMany(f => f.MessageTypes).SelectMany(WithNested)];
 
     public static IReadOnlyList<EnumDescriptor> Enums { get; } =
-        [.. Files.SelectMany(f => f.EnumTypes).Concat(Messages.SelectMany(m => m.EnumTypes))];
+    [.. Files.SelectMany(f => f.EnumTypes).Concat(Messages.SelectMany(m => m.EnumTypes))];
 
     public static IReadOnlyList<ServiceDescriptor> Services { get; } = [.. Files.SelectMany(f => f.Services)];
 

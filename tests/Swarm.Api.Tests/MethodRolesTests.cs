@@ -48,8 +48,15 @@ public sealed class MethodRolesTests
             ("Watch" or "Logs" or "Usage", _) or ("Rebalancing", "GetPlan" or "GetStatus") or ("Images", "List") => Readers,
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
             ("Exec", "Start") => Writers | AllowedCallers.ExceptWorkers,
-            ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes", _) or ("RaftLink", "Messages") or ("Backup", "Save" or "Restore")
-                or ("Clients", "Create" or "List" or "Revoke") or ("ManagerLocator", "Exchange") => AllowedCallers.Manager,
+
+            ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes", _)
+            or
+            ("RaftLink", "Messages")
+            or
+            ("Backup", "Save" or "Restore")
+            or
+            ("Clients", "Create" or "List" or "Revoke")
+            or ("ManagerLocator", "Exchange") => AllowedCallers.Manager,
             _ => AllowedCallers.None,
         };
     }

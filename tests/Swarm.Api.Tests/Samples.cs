@@ -20,7 +20,9 @@ internal static class Samples
         foreach (FieldDescriptor field in type.Fields.InDeclarationOrder())
         {
             FieldDescriptor? picked = field.RealContainingOneof is { } oneof
-                ? oneof == chosen?.RealContainingOneof ? chosen : oneof.Fields[0]
+                ? oneof == chosen?.RealContainingOneof
+                    ? chosen
+                    : oneof.Fields[0]
                 : field;
             if (picked == field)
             {

@@ -59,8 +59,10 @@ public sealed class ShallowCopyTests
     public void With_Methods_AreOnePerField(string name)
     {
         MessageDescriptor type = Find(name);
-        IEnumerable<string> methods = type.ClrType.GetMethods(BindingFlags.Public | BindingFlags.Instance | BindingFlags.DeclaredOnly)
-            .Where(m => m.Name.StartsWith("With", StringComparison.Ordinal)).Select(m => m.Name);
+        IEnumerable<string> methods = type
+            .ClrType.GetMethods(BindingFlags.Public | BindingFlags.Instance | BindingFlags.DeclaredOnly)
+            .Where(m => m.Name.StartsWith("With", StringComparison.Ordinal))
+            .Select(m => m.Name);
 
         Assert.Equal(type.Fields.InDeclarationOrder().Select(WithName).Order(), methods.Order());
     }
@@ -80,11 +82,12 @@ public sealed class ShallowCopyTests
     public void ReadModifyWrite_UnknownFieldsAtEachLevel_Survive()
     {
         byte[] spec = [.. new ServiceSpec { Annotations = new Annotations { Name = "web" } }.ToByteArray(), .. Samples.UnknownField(7)];
-        Service wire = Service.Parser.ParseFrom(
-            [.. new Service { Id = "s1", Spec = ServiceSpec.Parser.ParseFrom(spec) }.ToByteArray(), .. Samples.UnknownField(8)]);
+        Service wire = Service.Parser.ParseFrom([
+            .. new Service { Id = "s1", Spec = ServiceSpec.Parser.ParseFrom(spec) }.ToByteArray(),
+            .. Samples.UnknownField(8),
+        ]);
 
-        Service changed = wire
-            .WithSpec(wire.Spec.WithAnnotations(wire.Spec.Annotations.WithName("db")))
+        Service changed = wire.WithSpec(wire.Spec.WithAnnotations(wire.Spec.Annotations.WithName("db")))
             .WithMeta(new Meta { Version = new ObjectVersion { Index = 9 } });
 
         Service expected = Service.Parser.ParseFrom(wire.ToByteArray());
@@ -108,9 +111,10 @@ public sealed class ShallowCopyTests
         Assert.NotEqual(before, copy.ToByteArray());
         Assert.Equal(before, original.ToByteArray());
         Assert.All(
-            type.Fields.InDeclarationOrder().Where(f => f != field
-                && (f.RealContainingOneof is null || f.RealContainingOneof != field.RealContainingOneof)),
-            f => AssertShared(f, original, copy));
+            type.Fields.InDeclarationOrder()
+                .Where(f => f != field && (f.RealContainingOneof is null || f.RealContainingOneof != field.RealContainingOneof)),
+            f => AssertShared(f, original, copy)
+        );
         if (field.IsRepeated)
         {
             Assert.NotSame(value, field.Accessor.GetValue(copy));

@@ -12,7 +12,9 @@ internal static partial class WireTable
     // .NET uses SwarmKit's names of these messages. The wire does not contain them.
     private static readonly Dictionary<string, string> OtherNames = new()
     {
-        ["ClusterTask"] = "Task", ["ClusterTaskStatus"] = "TaskStatus", ["ObjectVersion"] = "Version",
+        ["ClusterTask"] = "Task",
+        ["ClusterTaskStatus"] = "TaskStatus",
+        ["ObjectVersion"] = "Version",
     };
 
     /// <summary>Gets the lines of the stored table, with the declaration to which they belong.</summary>
@@ -79,8 +81,10 @@ internal static partial class WireTable
         string type = field.Groups["type"].Value;
         string item = MapLine().Replace(type, "$2").Replace("[]", "", StringComparison.Ordinal);
         string resolved = declared.Contains(owner + "." + item) ? owner + "." + item : Short(item);
-        type = type.StartsWith("map<", StringComparison.Ordinal) ? MapLine().Replace(type, "map<$1,") + resolved + ">"
-            : type.EndsWith("[]", StringComparison.Ordinal) ? resolved + "[]" : resolved;
+        type =
+            type.StartsWith("map<", StringComparison.Ordinal) ? MapLine().Replace(type, "map<$1,") + resolved + ">"
+            : type.EndsWith("[]", StringComparison.Ordinal) ? resolved + "[]"
+            : resolved;
         string oneof = field.Groups["oneof"].Success ? "(oneof " + field.Groups["oneof"].Value + ")" : "";
         string deprecated = field.Groups["flags"].Value.Contains("(depr)", StringComparison.Ordinal) ? "(depr)" : "";
         return $"{field.Groups["number"].Value} {field.Groups["name"].Value}:{type}{oneof}{deprecated}";
@@ -124,8 +128,8 @@ internal static partial class WireTable
     }
 
     [GeneratedRegex(
-        @"^  (?<number>\d+) (?<name>\w+):(?<type>[\w.]+(\[\])?|map<\w+,[\w.]+>)!?" +
-        @"(?<flags>(\(depr\)|\(oneof (?<oneof>\w+)\))*)!?\r?$")]
+        @"^  (?<number>\d+) (?<name>\w+):(?<type>[\w.]+(\[\])?|map<\w+,[\w.]+>)!?" + @"(?<flags>(\(depr\)|\(oneof (?<oneof>\w+)\))*)!?\r?$"
+    )]
     private static partial Regex FieldLine();
 
     [GeneratedRegex("^map<(.*),(.*)>$")]

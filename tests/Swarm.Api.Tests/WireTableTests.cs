@@ -21,19 +21,24 @@ public sealed class WireTableTests
     [Fact]
     public void RepeatedScalars_AreUnpackedExactlyWhereThePeersWriteThemSo()
     {
-        IEnumerable<string> unpacked = Contracts.Messages
-            .SelectMany(m => m.Fields.InDeclarationOrder())
-            .Where(f => f.IsRepeated && !f.IsMap && f.FieldType is not (FieldType.Message or FieldType.String or FieldType.Bytes)
-                && !f.IsPacked)
+        IEnumerable<string> unpacked = Contracts
+            .Messages.SelectMany(m => m.Fields.InDeclarationOrder())
+            .Where(f =>
+                f.IsRepeated && !f.IsMap && f.FieldType is not (FieldType.Message or FieldType.String or FieldType.Bytes) && !f.IsPacked
+            )
             .Select(f => f.FullName);
 
         Assert.Equal(
             [
-                "docker.swarmkit.v1.ClusterSnapshot.removed", "docker.swarmkit.v1.JoinResponse.removed_members",
-                "raftpb.ConfState.learners", "raftpb.ConfState.learners_next",
-                "raftpb.ConfState.voters", "raftpb.ConfState.voters_outgoing",
+                "docker.swarmkit.v1.ClusterSnapshot.removed",
+                "docker.swarmkit.v1.JoinResponse.removed_members",
+                "raftpb.ConfState.learners",
+                "raftpb.ConfState.learners_next",
+                "raftpb.ConfState.voters",
+                "raftpb.ConfState.voters_outgoing",
             ],
-            unpacked.Order(StringComparer.Ordinal));
+            unpacked.Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -47,8 +52,15 @@ public sealed class WireTableTests
     public void Classes_StandInTheNamespacesThatTheDocumentationNames()
     {
         Assert.All(Contracts.Messages, m => Assert.Equal(
-            m.File.Name.EndsWith("/objects.proto", StringComparison.Ordinal) ? "Swarm.Api.Objects"
-                : m.File.Package switch { "raftpb" => "Swarm.Api.Raftpb", "swarm.ext.v1" => "Swarm.Api.Ext", _ => "Swarm.Api" },
-            m.ClrType.Namespace));
+                m.File.Name.EndsWith("/objects.proto", StringComparison.Ordinal)
+                    ? "Swarm.Api.Objects"
+                    : m.File.Package switch
+                    {
+                        "raftpb" => "Swarm.Api.Raftpb",
+                        "swarm.ext.v1" => "Swarm.Api.Ext",
+                        _ => "Swarm.Api",
+                    },
+                m.ClrType.Namespace
+            ));
     }
 }

@@ -13,8 +13,13 @@ public sealed partial class BeyondSwarmKitTests
     {
         string page = File.ReadAllText(Path.Combine(RepositoryRoot.Path, Page));
         HashSet<string> documented = [.. Documented().Matches(page).Select(static m => m.Groups[1].Value)];
-        HashSet<string> used = [.. RepositoryRoot.Files("src", "*.cs").SelectMany(static f => Constant().Matches(File.ReadAllText(f)))
-            .Select(static m => m.Groups[1].Value)];
+        HashSet<string> used =
+        [
+            .. RepositoryRoot
+                .Files("src", "*.cs")
+                .SelectMany(static f => Constant().Matches(File.ReadAllText(f)))
+                .Select(static m => m.Groups[1].Value),
+        ];
 
         Assert.True(used.Count > 20, "the names were not found in the code");
         Assert.Empty(used.Except(documented).Order(StringComparer.Ordinal));

@@ -43,7 +43,8 @@ public sealed class DependencyTests
     [Fact]
     public void EveryPackage_HasItsArrowsDrawn()
     {
-        IEnumerable<string> packages = Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
+        IEnumerable<string> packages = Directory
+            .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
             .Select(Path.GetFileName)
             .OfType<string>()
             .Where(p => !p.EndsWith(".Generators", StringComparison.Ordinal))
@@ -57,7 +58,8 @@ public sealed class DependencyTests
     public void Project_References_FollowTheArrows(string package)
     {
         XDocument project = XDocument.Load(Path.Combine(RepositoryRoot.Path, "src", package, package + ".csproj"));
-        IEnumerable<string> references = project.Descendants("ProjectReference")
+        IEnumerable<string> references = project
+            .Descendants("ProjectReference")
             .Where(r => r.Attribute("OutputItemType")?.Value != "Analyzer")
             .Select(r => Path.GetFileNameWithoutExtension(r.Attribute("Include")!.Value));
 
@@ -79,42 +81,53 @@ public sealed class DependencyTests
     public void OnlyServers_UseAspNet(string package)
     {
         string project = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", package, package + ".csproj"));
-        bool usesAspNet = project.Contains("Microsoft.AspNetCore.App", StringComparison.Ordinal)
+        bool usesAspNet =
+            project.Contains("Microsoft.AspNetCore.App", StringComparison.Ordinal)
             || References(package).Exists(static r => r.Contains("AspNetCore", StringComparison.Ordinal));
 
-        Assert.Equal(
-            package is "Swarm.Hosting" or "Swarm.Agent" or "Swarm.Yarp" or "Swarm.EngineApi" or "Swarm.Dashboard",
-            usesAspNet);
+        Assert.Equal(package is "Swarm.Hosting" or "Swarm.Agent" or "Swarm.Yarp" or "Swarm.EngineApi" or "Swarm.Dashboard", usesAspNet);
     }
 
     [Theory]
     [MemberData(nameof(Packages))]
-    public void OnlyRpc_UsesTheGrpcClient(string package) => Assert.Equal(
-        package == "Swarm.Rpc", References(package).Exists(static r => r.StartsWith("Grpc.Net.Client", StringComparison.Ordinal)));
+    public void OnlyRpc_UsesTheGrpcClient(string package) =>
+        Assert.Equal(
+            package == "Swarm.Rpc",
+            References(package).Exists(static r => r.StartsWith("Grpc.Net.Client", StringComparison.Ordinal))
+        );
 
     [Theory]
     [InlineData("Swarm.Scheduler")]
     [InlineData("Swarm.Runtime")]
     public void UsefulAlone_SeesNothingOfOursButCore(string package) =>
-        Assert.Empty(References(package).Where(r => r.StartsWith("Swarm.", StringComparison.Ordinal)).Except(["Swarm.Core", "Swarm.Api", Unix]));
+        Assert.Empty(
+            References(package).Where(r => r.StartsWith("Swarm.", StringComparison.Ordinal)).Except(["Swarm.Core", "Swarm.Api", Unix])
+        );
 
     // Other assemblies cannot implement such a member. DispatchProxy and libraries for mocks also fail if the member has a body.
     [Theory]
     [MemberData(nameof(Packages))]
-    public void PublicInterfaces_HaveNoInternalMembersToImplement(string package) => Assert.Empty(
-        from type in Assembly.Load(package).GetExportedTypes()
-        where type.IsInterface
-        from method in type.GetMethods(BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
-        where method.IsVirtual && (method.IsAssembly || method.IsFamilyAndAssembly)
-        select $"{type.Name}.{method.Name}");
+    public void PublicInterfaces_HaveNoInternalMembersToImplement(string package) =>
+        Assert.Empty(
+            from type in Assembly.Load(package).GetExportedTypes()
+            where type.IsInterface
+            from method in type.GetMethods(BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
+            where method.IsVirtual && (method.IsAssembly || method.IsFamilyAndAssembly)
+            select $"{type.Name}.{method.Name}"
+        );
 
     [Fact]
-    public void OnlyUnix_DeclaresSystemCalls() => Assert.Empty(
-        RepositoryRoot.Files("src", "*.cs")
-            .Where(f => !RepositoryRoot.Relative(f).StartsWith($"src/{Unix}/", StringComparison.Ordinal))
-            .Where(f => File.ReadAllText(f) is var text && (text.Contains("[LibraryImport", StringComparison.Ordinal)
-                || text.Contains("[DllImport", StringComparison.Ordinal)))
-            .Select(RepositoryRoot.Relative));
+    public void OnlyUnix_DeclaresSystemCalls() =>
+        Assert.Empty(
+            RepositoryRoot
+                .Files("src", "*.cs")
+                .Where(f => !RepositoryRoot.Relative(f).StartsWith($"src/{Unix}/", StringComparison.Ordinal))
+                .Where(f =>
+                    File.ReadAllText(f) is var text
+                    && (text.Contains("[LibraryImport", StringComparison.Ordinal) || text.Contains("[DllImport", StringComparison.Ordinal))
+                )
+                .Select(RepositoryRoot.Relative)
+        );
 
     [Fact]
     public void Docker_IsUnknownToEveryPackageButItsExecutor()

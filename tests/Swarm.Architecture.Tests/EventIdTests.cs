@@ -26,8 +26,15 @@ public sealed partial class EventIdTests
         ["Swarm.Dashboard"] = [1300],
     };
 
-    public static TheoryData<string> Packages => [.. Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"), "Swarm.*")
-        .Select(Path.GetFileName).OfType<string>().Where(n => n != "Swarm.Api.Generators").Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Packages =>
+        [
+            .. Directory
+                .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"), "Swarm.*")
+                .Select(Path.GetFileName)
+                .OfType<string>()
+                .Where(n => n != "Swarm.Api.Generators")
+                .Order(StringComparer.Ordinal),
+        ];
 
     [Theory]
     [MemberData(nameof(Packages))]
@@ -46,27 +53,35 @@ public sealed partial class EventIdTests
     }
 
     [Fact]
-    public void Logs_AreWrittenByDeclaredEventsOnly() => Assert.Empty(
-        RepositoryRoot.Files("src", "*.cs").Where(f => Undeclared().IsMatch(File.ReadAllText(f))).Select(RepositoryRoot.Relative));
+    public void Logs_AreWrittenByDeclaredEventsOnly() =>
+        Assert.Empty(
+            RepositoryRoot.Files("src", "*.cs").Where(f => Undeclared().IsMatch(File.ReadAllText(f))).Select(RepositoryRoot.Relative)
+        );
 
     [Fact]
-    public void Events_HaveNoRawDurations() => Assert.Empty(
-        from said in Blocks.Keys.SelectMany(Events)
-        where said.Method.GetParameters().Any(static p => p.ParameterType == typeof(TimeSpan))
-        select $"{said.Said.EventId} {said.Method.Name}: format the duration, for example with GoDuration.Format");
+    public void Events_HaveNoRawDurations() =>
+        Assert.Empty(
+            from said in Blocks.Keys.SelectMany(Events)
+            where said.Method.GetParameters().Any(static p => p.ParameterType == typeof(TimeSpan))
+            select $"{said.Said.EventId} {said.Method.Name}: format the duration, for example with GoDuration.Format"
+        );
 
     [Fact]
-    public void Readmes_NameEveryEventWithItsId() => Assert.Empty(
-        from package in Blocks.Keys
-        let readme = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", package, "README.md"))
-        from e in Events(package)
-        let name = $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"
-        where !Regex.IsMatch(readme, $@"\b{Regex.Escape(name)}\b")
-        select $"{package}: {name}");
+    public void Readmes_NameEveryEventWithItsId() =>
+        Assert.Empty(
+            from package in Blocks.Keys
+            let readme = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", package, "README.md"))
+            from e in Events(package)
+            let name = $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"
+            where !Regex.IsMatch(readme, $@"\b{Regex.Escape(name)}\b")
+            select $"{package}: {name}"
+        );
 
     private static IEnumerable<(MethodInfo Method, LoggerMessageAttribute Said)> Events(string package) =>
         from type in Assembly.Load(package).GetTypes()
-        from method in type.GetMethods(BindingFlags.Static | BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly)
+        from method in type.GetMethods(
+            BindingFlags.Static | BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly
+        )
         let said = method.GetCustomAttribute<LoggerMessageAttribute>()
         where said is not null
         select (method, said);

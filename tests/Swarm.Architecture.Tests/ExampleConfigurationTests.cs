@@ -12,16 +12,38 @@ public sealed partial class ExampleConfigurationTests
     // Linux, WSL, macOS, Windows and containers set these variables.
     private static readonly string[] CommonVariables =
     [
-        "COMPUTERNAME", "DISPLAY", "EDITOR", "HOME", "HOST", "HOSTNAME", "LANG", "LANGUAGE", "LOGNAME", "MAIL", "NAME", "OS", "PATH", "PWD",
-        "SHELL", "TEMP", "TERM", "TMP", "TMPDIR", "TZ", "USER", "USERNAME",
+        "COMPUTERNAME",
+        "DISPLAY",
+        "EDITOR",
+        "HOME",
+        "HOST",
+        "HOSTNAME",
+        "LANG",
+        "LANGUAGE",
+        "LOGNAME",
+        "MAIL",
+        "NAME",
+        "OS",
+        "PATH",
+        "PWD",
+        "SHELL",
+        "TEMP",
+        "TERM",
+        "TMP",
+        "TMPDIR",
+        "TZ",
+        "USER",
+        "USERNAME",
     ];
 
     [Fact]
-    public void Examples_ReadNoKeyThatIsACommonEnvironmentVariable() => Assert.Empty(
-        from file in TextFiles.All
-        where file.EndsWith(".md", StringComparison.Ordinal) || file.Split('/')[0] is "samples" or "templates"
-        from key in FindCommonKeys(File.ReadAllText(Path.Combine(RepositoryRoot.Path, file)))
-        select $"{file}: {key}");
+    public void Examples_ReadNoKeyThatIsACommonEnvironmentVariable() =>
+        Assert.Empty(
+            from file in TextFiles.All
+            where file.EndsWith(".md", StringComparison.Ordinal) || file.Split('/')[0] is "samples" or "templates"
+            from key in FindCommonKeys(File.ReadAllText(Path.Combine(RepositoryRoot.Path, file)))
+            select $"{file}: {key}"
+        );
 
     [Theory]
     [InlineData("""builder.Configuration["home"] ?? "embedded";""", 1)]
@@ -30,9 +52,11 @@ public sealed partial class ExampleConfigurationTests
     [InlineData("""builder.Configuration["Cluster:Name"];""", 0)]
     public void FindCommonKeys_FindsEachWayToReadAKey(string code, int count) => Assert.Equal(count, FindCommonKeys(code).Count());
 
-    private static IEnumerable<string> FindCommonKeys(string text) => ReadKey().Matches(text)
-        .Select(static match => match.Groups["key"].Value)
-        .Where(static key => CommonVariables.Contains(key, StringComparer.OrdinalIgnoreCase));
+    private static IEnumerable<string> FindCommonKeys(string text) =>
+        ReadKey()
+            .Matches(text)
+            .Select(static match => match.Groups["key"].Value)
+            .Where(static key => CommonVariables.Contains(key, StringComparer.OrdinalIgnoreCase));
 
     [GeneratedRegex(@"\b[Cc]onfiguration(\[|\.Get(Value|Section|RequiredSection)(<[^>]+>)?\()""(?<key>[^""]+)""")]
     private static partial Regex ReadKey();

@@ -15,7 +15,8 @@ public sealed class FailedTestsScriptTests : IDisposable
     {
         string noise = string.Concat(Enumerable.Repeat("info: Swarm.Hosting.SwarmNode[4]\n      node 1 is running\n", 300));
 
-        string printed = await PrintAsync($"""
+        string printed = await PrintAsync(
+            $"""
             {noise}    First.Fails(text: "a b") [FAIL]
                   Assert.Equal() Failure: Values differ
             info: Swarm.Hosting.SwarmNode[4]
@@ -28,7 +29,8 @@ public sealed class FailedTestsScriptTests : IDisposable
                   no response
                 Second.Fails [FINISHED] Time: 1s
             {noise}
-            """);
+            """
+        );
 
         Assert.Equal(
             """
@@ -41,7 +43,8 @@ public sealed class FailedTestsScriptTests : IDisposable
                   no response
 
             """,
-            printed);
+            printed
+        );
     }
 
     [Fact]
@@ -68,14 +71,12 @@ public sealed class FailedTestsScriptTests : IDisposable
     {
         string name = $"    Long.Fails(text: \"{new string('a', 1000)}\")";
 
-        string printed = await PrintAsync(
-            $"{name} [FAIL]\n      no response\n{name} [FINISHED] Time: 1s\n      node 1 is running\n");
+        string printed = await PrintAsync($"{name} [FAIL]\n      no response\n{name} [FINISHED] Time: 1s\n      node 1 is running\n");
 
         Assert.Equal($"{name[..500]}...\n      no response\n", printed);
     }
 
-    private static string Lines(int count, Func<int, string> line) =>
-        string.Concat(Enumerable.Range(1, count).Select(i => line(i) + "\n"));
+    private static string Lines(int count, Func<int, string> line) => string.Concat(Enumerable.Range(1, count).Select(i => line(i) + "\n"));
 
     // Returns the output before the end of the log.
     private async Task<string> PrintAsync(string log)

@@ -39,32 +39,53 @@ public sealed class FolderTests
     };
 
     // Each of these packages is one thing, and its folders are layers. So all its folders are shared.
-    private static readonly string[] Layered = ["Swarm.Aspire", "Swarm.Networking", "Swarm.Raft", "Swarm.Scheduler", "Swarm.Store", "Swarm.Yarp"];
+    private static readonly string[] Layered =
+    [
+        "Swarm.Aspire",
+        "Swarm.Networking",
+        "Swarm.Raft",
+        "Swarm.Scheduler",
+        "Swarm.Store",
+        "Swarm.Yarp",
+    ];
 
     // All compilations use the same objects, so that each assembly is read once.
     private static readonly PortableExecutableReference[] Assemblies =
-        [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(path => MetadataReference.CreateFromFile(path))];
+    [
+        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+            .Split(Path.PathSeparator)
+            .Select(path => MetadataReference.CreateFromFile(path)),
+    ];
 
     public static TheoryData<string> Packages => [.. FoldersIn("").Where(package => FoldersIn(package).Length > 0)];
 
     [Fact]
-    public void FileNames_InSrc_AreUnique() => AssertNone(
-        from file in RepositoryRoot.Files("src", "*.cs")
-        group RepositoryRoot.Relative(file) by Path.GetFileName(file) into twins
-        where twins.Count() > 1
-        select string.Join(" and ", twins));
+    public void FileNames_InSrc_AreUnique() =>
+        AssertNone(
+            from file in RepositoryRoot.Files("src", "*.cs")
+            group RepositoryRoot.Relative(file) by Path.GetFileName(file) into twins
+            where twins.Count() > 1
+            select string.Join(" and ", twins)
+        );
 
     [Fact]
-    public void ListedPackagesAndFolders_Exist() => AssertNone(
-        Layered.Except(FoldersIn("")).Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key)))));
+    public void ListedPackagesAndFolders_Exist() =>
+        AssertNone(
+            Layered
+                .Except(FoldersIn(""))
+                .Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key))))
+        );
 
     [Theory]
     [MemberData(nameof(Packages))]
     public void Folders_OfEachPackage_UseEachOtherOnlyAsTheRuleAllows(string package)
     {
         string folder = Path.Combine(RepositoryRoot.Path, "src", package);
-        IEnumerable<(string, string)> files = RepositoryRoot.Files(folder, "*.cs").Select(f => (Path.GetRelativePath(folder, f), File.ReadAllText(f)));
-        Layout layout = Layouts.GetValueOrDefault(package) ?? new(Shared: Layered.Contains(package) ? FoldersIn(package) : [], Connecting: []);
+        IEnumerable<(string, string)> files = RepositoryRoot
+            .Files(folder, "*.cs")
+            .Select(f => (Path.GetRelativePath(folder, f), File.ReadAllText(f)));
+        Layout layout = Layouts.GetValueOrDefault(package)
+            ?? new(Shared: Layered.Contains(package) ? FoldersIn(package) : [], Connecting: []);
 
         AssertNone(FindViolations(package, files, layout));
     }
@@ -110,11 +131,12 @@ public sealed class FolderTests
 
     // Gets the folders with code in a folder of src.
     private static string[] FoldersIn(string folder) =>
-    [
-        .. Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src", folder))
-            .Where(path => RepositoryRoot.Files(path, "*.cs").Any())
-            .Select(path => Path.GetFileName(path)),
-    ];
+        [
+            .. Directory
+                .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src", folder))
+                .Where(path => RepositoryRoot.Files(path, "*.cs").Any())
+                .Select(path => Path.GetFileName(path)),
+        ];
 
     private static void AssertNone(IEnumerable<string> violations)
     {
@@ -124,14 +146,17 @@ public sealed class FolderTests
 
     private static IEnumerable<string> FindViolations(string package, IEnumerable<(string Path, string Text)> files, Layout layout)
     {
-        ILookup<(string From, string To), string> uses = FindUses(package, files, layout).Distinct().ToLookup(u => (u.From, u.To), u => u.Type);
+        ILookup<(string From, string To), string> uses = FindUses(package, files, layout)
+            .Distinct()
+            .ToLookup(u => (u.From, u.To), u => u.Type);
         bool Reaches(string from, string to, HashSet<string> seen) =>
             from == to || (seen.Add(from) && uses.Any(use => use.Key.From == from && Reaches(use.Key.To, to, seen)));
 
         foreach (IGrouping<(string From, string To), string> use in uses)
         {
             (string from, string to) = use.Key;
-            string? problem = layout.Connecting.Contains(to) ? $"{from} uses the connecting folder {to}"
+            string? problem =
+                layout.Connecting.Contains(to) ? $"{from} uses the connecting folder {to}"
                 : layout.Shared.Contains(to) ? (Reaches(to, from, []) ? $"{from} uses {to} in a cycle" : null)
                 : layout.Shared.Contains(from) ? $"the shared folder {from} uses {to}"
                 : uses.Contains((to, from)) ? $"{from} and {to} use each other"
@@ -146,14 +171,20 @@ public sealed class FolderTests
 
     // Finds the types of other folders that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
     private static IEnumerable<(string From, string To, string Type)> FindUses(
-        string package, IEnumerable<(string Path, string Text)> files, Layout layout)
+        string package,
+        IEnumerable<(string Path, string Text)> files,
+        Layout layout
+    )
     {
         SyntaxTree[] trees = [.. files.Select(f => CSharpSyntaxTree.ParseText(f.Text, path: f.Path))];
         var compilation = CSharpCompilation.Create(
             package,
             trees.Append(CSharpSyntaxTree.ParseText(ImplicitUsings)),
-            Assemblies.Where(assembly => Path.GetFileNameWithoutExtension(assembly.FilePath) != package));
-        Dictionary<SyntaxTree, SemanticModel> models = trees.Where(t => FolderOf(t) != Root).ToDictionary(t => t, t => compilation.GetSemanticModel(t));
+            Assemblies.Where(assembly => Path.GetFileNameWithoutExtension(assembly.FilePath) != package)
+        );
+        Dictionary<SyntaxTree, SemanticModel> models = trees
+            .Where(t => FolderOf(t) != Root)
+            .ToDictionary(t => t, t => compilation.GetSemanticModel(t));
 
         // It is slow to resolve a name. So only the names that another folder declares are resolved, and only until its types are found.
         ILookup<string, string> declaringFolders = (
@@ -161,7 +192,8 @@ public sealed class FolderTests
             from node in tree.GetRoot().DescendantNodes(node => node is not MethodDeclarationSyntax)
             let name = DeclaredName(node)
             where name is not null
-            select (Name: name, Folder: FolderOf(tree))).ToLookup(d => d.Name, d => d.Folder);
+            select (Name: name, Folder: FolderOf(tree))
+        ).ToLookup(d => d.Name, d => d.Folder);
 
         return from tree in models.Keys
             let folder = FolderOf(tree)
@@ -170,7 +202,11 @@ public sealed class FolderTests
             where !layout.IsAlwaysAllowed(folder, owner)
             group name by (From: folder, To: owner, name.Identifier.Text) into names
             let declarations = declaringFolders[names.Key.Text].Count(folder => folder == names.Key.To)
-            from type in names.Select(name => FindType(models[name.SyntaxTree], name, names.Key.To)).OfType<string>().Distinct().Take(declarations)
+            from type in names
+                .Select(name => FindType(models[name.SyntaxTree], name, names.Key.To))
+                .OfType<string>()
+                .Distinct()
+                .Take(declarations)
             select (names.Key.From, names.Key.To, type);
     }
 
@@ -187,14 +223,15 @@ public sealed class FolderTests
         return folders.Contains(folder) && !folders.Contains(Root) ? type.Name : null;
     }
 
-    private static string? DeclaredName(SyntaxNode node) => node switch
-    {
-        BaseTypeDeclarationSyntax type => type.Identifier.Text,
-        DelegateDeclarationSyntax type => type.Identifier.Text,
-        MethodDeclarationSyntax { ParameterList.Parameters: [var first, ..] } method when first.Modifiers.Any(SyntaxKind.ThisKeyword) =>
-            method.Identifier.Text,
-        _ => null,
-    };
+    private static string? DeclaredName(SyntaxNode node) =>
+        node switch
+        {
+            BaseTypeDeclarationSyntax type => type.Identifier.Text,
+            DelegateDeclarationSyntax type => type.Identifier.Text,
+            MethodDeclarationSyntax { ParameterList.Parameters: [var first, ..] } method when first.Modifiers.Any(SyntaxKind.ThisKeyword) =>
+                method.Identifier.Text,
+            _ => null,
+        };
 
     private static INamedTypeSymbol? NamedType(ISymbol? symbol) =>
         symbol is IMethodSymbol { IsExtensionMethod: true } method ? method.ContainingType : symbol as INamedTypeSymbol;

@@ -26,7 +26,15 @@ internal sealed class LeadingManager : IAsyncDisposable
         var state = new ManagerStateDirectory(_directory);
         _keys = state.OpenKeys(null);
         ManagerDisk disk = state.CreateCluster(
-            _keys, bootstrap.ClusterId, new RaftMember { RaftId = 1, NodeId = bootstrap.Node.NodeId, Addr = "127.0.0.1:4242" });
+            _keys,
+            bootstrap.ClusterId,
+            new RaftMember
+            {
+                RaftId = 1,
+                NodeId = bootstrap.Node.NodeId,
+                Addr = "127.0.0.1:4242",
+            }
+        );
         var connector = new GrpcConnector(RpcTrust.Mutual(new NodeCredentialsSource(bootstrap.Node)));
         _consensus = new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed: 1);
         Manager = new SwarmManager(
@@ -37,7 +45,8 @@ internal sealed class LeadingManager : IAsyncDisposable
             mailboxes,
             ids,
             issuer,
-            seed: 1);
+            seed: 1
+        );
     }
 
     public SwarmManager Manager { get; }
@@ -92,6 +101,7 @@ internal sealed class LeadingManager : IAsyncDisposable
 
         protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders) => Task.CompletedTask;
 
-        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) => throw new NotSupportedException();
+        protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+            throw new NotSupportedException();
     }
 }

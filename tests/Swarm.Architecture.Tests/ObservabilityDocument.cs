@@ -15,11 +15,11 @@ internal static partial class ObservabilityDocument
 
     /// <summary>Gets the activities with their sources.</summary>
     public static IReadOnlyList<(string Name, string Source)> Activities { get; } =
-        [.. ActivityRow().Matches(Text).Select(static m => (m.Groups[1].Value, m.Groups[2].Value))];
+    [.. ActivityRow().Matches(Text).Select(static m => (m.Groups[1].Value, m.Groups[2].Value))];
 
     /// <summary>Gets the names of Prometheus that the alerts use.</summary>
     public static IReadOnlyList<string> AlertMetrics { get; } =
-        [.. PrometheusMetric().Matches(Alerts).Select(static m => m.Value).Distinct()];
+    [.. PrometheusMetric().Matches(Alerts).Select(static m => m.Value).Distinct()];
 
     private static IEnumerable<(PublishedMetric, string[])> ReadMetrics()
     {

@@ -26,9 +26,9 @@ public sealed partial class ObservabilityTests
 
         Assert.Equal(Sort(_metrics.Keys), Sort(ObservabilityDocument.Metrics.Select(static m => m.Metric)));
         Assert.Equal(SwarmTelemetry.Meters.Order(), _metrics.Keys.Select(static m => m.Meter).Distinct().Order());
-        Assert.All(
-            ObservabilityDocument.Metrics.Where(m => !_metrics[m.Metric].IsEmpty),
-            m => Assert.Equal(m.Labels.Order(), _metrics[m.Metric].Keys.Order()));
+        Assert.All(ObservabilityDocument.Metrics.Where(m => !_metrics[m.Metric].IsEmpty), m =>
+            Assert.Equal(m.Labels.Order(), _metrics[m.Metric].Keys.Order())
+        );
     }
 
     [Fact]

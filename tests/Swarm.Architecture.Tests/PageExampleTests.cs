@@ -6,8 +6,12 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Checks that tests run the C# examples of the pages in docs/. <see cref="ReadmeTests"/> compiles them.</summary>
 public sealed partial class PageExampleTests
 {
-    public static TheoryData<string> Pages => [.. TextFiles.All.Where(static f => f.StartsWith("docs/", StringComparison.Ordinal))
-        .Where(static f => CodeBlock().IsMatch(Read(f)))];
+    public static TheoryData<string> Pages =>
+        [
+            .. TextFiles
+                .All.Where(static f => f.StartsWith("docs/", StringComparison.Ordinal))
+                .Where(static f => CodeBlock().IsMatch(Read(f))),
+        ];
 
     [Theory]
     [MemberData(nameof(Pages))]
@@ -16,17 +20,19 @@ public sealed partial class PageExampleTests
         string[] examples = [.. CodeBlock().Matches(Read(page)).Select(static m => m.Value)];
 
         // DocumentedCode.RunAsync selects an example by the name of the page and a text that only this example contains.
-        string[] texts = [.. TextFiles.All
-            .Where(static f => f.StartsWith("tests/", StringComparison.Ordinal) && f.EndsWith(".cs", StringComparison.Ordinal))
-            .Select(Read)
-            .Where(static test => test.Contains("DocumentedCode.RunAsync(", StringComparison.Ordinal))
-            .Where(test => test.Contains($"\"{page}\"", StringComparison.Ordinal))
-            .SelectMany(static test => Literal().Matches(test))
-            .Select(static m => m.Groups[1].Value.Replace("\\\"", "\"", StringComparison.Ordinal))
-            .Where(text => examples.Count(e => e.Contains(text, StringComparison.Ordinal)) == 1)];
+        string[] texts =
+        [
+            .. TextFiles
+                .All.Where(static f => f.StartsWith("tests/", StringComparison.Ordinal) && f.EndsWith(".cs", StringComparison.Ordinal))
+                .Select(Read)
+                .Where(static test => test.Contains("DocumentedCode.RunAsync(", StringComparison.Ordinal))
+                .Where(test => test.Contains($"\"{page}\"", StringComparison.Ordinal))
+                .SelectMany(static test => Literal().Matches(test))
+                .Select(static m => m.Groups[1].Value.Replace("\\\"", "\"", StringComparison.Ordinal))
+                .Where(text => examples.Count(e => e.Contains(text, StringComparison.Ordinal)) == 1),
+        ];
 
-        string[] neverRun = [.. examples
-            .Where(e => !Array.Exists(texts, text => e.Contains(text, StringComparison.Ordinal)))];
+        string[] neverRun = [.. examples.Where(e => !Array.Exists(texts, text => e.Contains(text, StringComparison.Ordinal)))];
         Assert.Empty(neverRun);
     }
 

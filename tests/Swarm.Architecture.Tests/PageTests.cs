@@ -16,27 +16,41 @@ public sealed partial class PageTests
     public void Index_LinksToEveryPage() => Assert.Empty(Pages.Except([Index, .. Links(Index).Select(static l => l.File)]));
 
     [Fact]
-    public void Links_ToAHeading_FindIt() => Assert.Empty(
-        from document in Documents
-        from link in Links(document)
-        where link.Anchor.Length > 0 && !Anchors(link.File).Contains(link.Anchor)
-        select $"{document}: {link.File}#{link.Anchor}");
+    public void Links_ToAHeading_FindIt() =>
+        Assert.Empty(
+            from document in Documents
+            from link in Links(document)
+            where link.Anchor.Length > 0 && !Anchors(link.File).Contains(link.Anchor)
+            select $"{document}: {link.File}#{link.Anchor}"
+        );
 
     [Fact]
-    public void Pages_NamedInAnyFile_Exist() => Assert.Empty(
-        from file in TextFiles.All
-        from Match page in PageName().Matches(Read(file))
-        where !File.Exists(Path.Combine(RepositoryRoot.Path, page.Value))
-        select $"{file}: {page.Value}");
+    public void Pages_NamedInAnyFile_Exist() =>
+        Assert.Empty(
+            from file in TextFiles.All
+            from Match page in PageName().Matches(Read(file))
+            where !File.Exists(Path.Combine(RepositoryRoot.Path, page.Value))
+            select $"{file}: {page.Value}"
+        );
 
     [Fact]
     public void Architecture_ShowsAllPackagesWithTheirFolders()
     {
-        string[] shown = [.. TreeEntry().Matches(Read("docs/architecture.md"))
-            .SelectMany(static m => m.Groups["folder"].Captures.Select(f => $"{m.Groups["package"]}/{f}").Append(m.Groups["package"].Value))];
-        string[] existing = [.. TextFiles.All.Select(static f => f.Split('/'))
-            .Where(static path => path is ["src", _, _, ..] && path[^1].EndsWith(".cs", StringComparison.Ordinal))
-            .SelectMany(static path => path.Length > 3 ? [path[1], $"{path[1]}/{path[2]}"] : new[] { path[1] })];
+        string[] shown =
+        [
+            .. TreeEntry()
+                .Matches(Read("docs/architecture.md"))
+                .SelectMany(static m =>
+                    m.Groups["folder"].Captures.Select(f => $"{m.Groups["package"]}/{f}").Append(m.Groups["package"].Value)
+                ),
+        ];
+        string[] existing =
+        [
+            .. TextFiles
+                .All.Select(static f => f.Split('/'))
+                .Where(static path => path is ["src", _, _, ..] && path[^1].EndsWith(".cs", StringComparison.Ordinal))
+                .SelectMany(static path => path.Length > 3 ? [path[1], $"{path[1]}/{path[2]}"] : new[] { path[1] }),
+        ];
 
         Assert.Empty(existing.Except(shown));
         Assert.Empty(shown.Except(existing));
@@ -51,8 +65,10 @@ public sealed partial class PageTests
         select (file.Length == 0 ? document : RepositoryRoot.Relative(path), link.Groups["anchor"].Value);
 
     // GitHub makes the anchor of a heading in this way.
-    private static IEnumerable<string> Anchors(string document) => Heading().Matches(CodeBlock().Replace(Read(document), ""))
-        .Select(static m => Punctuation().Replace(m.Groups[1].Value, "").Replace(' ', '-').ToLowerInvariant());
+    private static IEnumerable<string> Anchors(string document) =>
+        Heading()
+            .Matches(CodeBlock().Replace(Read(document), ""))
+            .Select(static m => Punctuation().Replace(m.Groups[1].Value, "").Replace(' ', '-').ToLowerInvariant());
 
     [GeneratedRegex(@"\]\((?<file>[^)#:\s]*)(#(?<anchor>[^)]+))?\)")]
     private static partial Regex Link();

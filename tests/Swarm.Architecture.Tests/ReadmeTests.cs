@@ -10,11 +10,14 @@ public sealed class ReadmeTests
         [.. TextFiles.All.Where(f => f.EndsWith(".md", StringComparison.Ordinal)).Where(DocumentedCode.IsIn)];
 
     [Fact]
-    public void Readme_OfEveryPackage_HasASample() => Assert.Empty(
-        RepositoryRoot.Files("src", "*.csproj")
-            .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
-            .Select(f => RepositoryRoot.Relative(Path.Combine(Path.GetDirectoryName(f)!, "README.md")))
-            .Except(Readmes.Select(r => r.Data)));
+    public void Readme_OfEveryPackage_HasASample() =>
+        Assert.Empty(
+            RepositoryRoot
+                .Files("src", "*.csproj")
+                .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
+                .Select(f => RepositoryRoot.Relative(Path.Combine(Path.GetDirectoryName(f)!, "README.md")))
+                .Except(Readmes.Select(r => r.Data))
+        );
 
     [Theory]
     [MemberData(nameof(Readmes))]

@@ -5,20 +5,34 @@ namespace Swarm.Architecture.Tests;
 internal static class RepositoryRoot
 {
     // Folders of git, of editors, and with the results of builds.
-    private static readonly string[] Ignored = [".git", ".idea", ".vs", ".vscode", "artifacts", "bin", "obj", "BenchmarkDotNet.Artifacts", "TestResults"];
+    private static readonly string[] Ignored =
+    [
+        ".git",
+        ".idea",
+        ".vs",
+        ".vscode",
+        "artifacts",
+        "bin",
+        "obj",
+        "BenchmarkDotNet.Artifacts",
+        "TestResults",
+    ];
 
     public static string Path { get; } = Find();
 
     /// <summary>Gets the complete paths of the files in a folder and below it, in order.</summary>
-    public static IEnumerable<string> Files(string folder, string pattern) => FilesBelow(System.IO.Path.Combine(Path, folder), pattern).Order(StringComparer.Ordinal);
+    public static IEnumerable<string> Files(string folder, string pattern) =>
+        FilesBelow(System.IO.Path.Combine(Path, folder), pattern).Order(StringComparer.Ordinal);
 
     /// <summary>Gets a path relative to the root. It has forward slashes on all systems.</summary>
     public static string Relative(string path) => System.IO.Path.GetRelativePath(Path, path).Replace('\\', '/');
 
-    private static IEnumerable<string> FilesBelow(string folder, string pattern) => Directory.EnumerateDirectories(folder)
-        .Where(child => !Ignored.Contains(System.IO.Path.GetFileName(child)))
-        .SelectMany(child => FilesBelow(child, pattern))
-        .Concat(Directory.EnumerateFiles(folder, pattern));
+    private static IEnumerable<string> FilesBelow(string folder, string pattern) =>
+        Directory
+            .EnumerateDirectories(folder)
+            .Where(child => !Ignored.Contains(System.IO.Path.GetFileName(child)))
+            .SelectMany(child => FilesBelow(child, pattern))
+            .Concat(Directory.EnumerateFiles(folder, pattern));
 
     private static string Find()
     {
@@ -28,7 +42,9 @@ internal static class RepositoryRoot
             folder = System.IO.Path.GetDirectoryName(folder);
         }
 
-        return folder ?? throw new InvalidOperationException(
-            $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository.");
+        return folder
+            ?? throw new InvalidOperationException(
+                $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository."
+            );
     }
 }

@@ -15,20 +15,24 @@ internal sealed class ResponseBinder(Func<ServerCallContext> call) : ServiceBind
     public Dictionary<string, string> Messages { get; } = new(StringComparer.Ordinal);
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        Call(method, () => handler!(New<TRequest>(), call()));
+        Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler
+    ) => Call(method, () => handler!(New<TRequest>(), call()));
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Call(method, () => handler!(New<TRequest>(), null!, call()));
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler
+    ) => Call(method, () => handler!(New<TRequest>(), null!, call()));
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Call(method, () => handler!(null!, call()));
+        Method<TRequest, TResponse> method,
+        ClientStreamingServerMethod<TRequest, TResponse>? handler
+    ) => Call(method, () => handler!(null!, call()));
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Call(method, () => handler!(null!, null!, call()));
+        Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler
+    ) => Call(method, () => handler!(null!, null!, call()));
 
     private static T New<T>() => (T)Activator.CreateInstance(typeof(T), nonPublic: true)!;
 
@@ -52,13 +56,15 @@ internal sealed class ResponseBinder(Func<ServerCallContext> call) : ServiceBind
         Messages.Add(method.FullName, message);
     }
 
-    private static string MessageOf(Exception? problem) => problem switch
-    {
-        SwarmException { Code: SwarmErrorCode.Unimplemented } rejected => rejected.Message,
-        RpcException { StatusCode: StatusCode.Unimplemented } rejected =>
-
+    private static string MessageOf(Exception? problem) =>
+        problem switch
+        {
+            SwarmException { Code: SwarmErrorCode.Unimplemented } rejected => rejected.Message,
+            RpcException { StatusCode: StatusCode.Unimplemented } rejected =>
             // The generated base class throws this error without a message.
-            rejected.Status.Detail.Length > 0 ? rejected.Status.Detail : "not written",
-        _ => "",
-    };
+            rejected.Status.Detail.Length > 0
+                ? rejected.Status.Detail
+                : "not written",
+            _ => "",
+        };
 }

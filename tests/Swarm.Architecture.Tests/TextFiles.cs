@@ -5,16 +5,33 @@ namespace Swarm.Architecture.Tests;
 internal static class TextFiles
 {
     private static readonly string[] TextEndings =
-        [
-            ".cs", ".js", ".css", ".html", ".md", ".sh", ".txt", ".props", ".targets", ".csproj", ".proto", ".json", ".editorconfig", "/run",
-        ];
+    [
+        ".cs",
+        ".js",
+        ".css",
+        ".html",
+        ".md",
+        ".sh",
+        ".txt",
+        ".props",
+        ".targets",
+        ".csproj",
+        ".proto",
+        ".json",
+        ".editorconfig",
+        "/run",
+    ];
 
     // A copy of a library.
     private const string Xterm = "src/Swarm.Dashboard/Page/xterm/";
 
     /// <summary>Gets the ordered paths, relative to the root of the repository.</summary>
     public static IReadOnlyList<string> All { get; } =
-        [.. RepositoryRoot.Files("", "*").Select(RepositoryRoot.Relative)
+    [
+        .. RepositoryRoot
+            .Files("", "*")
+            .Select(RepositoryRoot.Relative)
             .Where(f => Array.Exists(TextEndings, e => f.EndsWith(e, StringComparison.Ordinal)))
-            .Where(f => !f.StartsWith(Xterm, StringComparison.Ordinal))];
+            .Where(f => !f.StartsWith(Xterm, StringComparison.Ordinal)),
+    ];
 }

@@ -9,37 +9,57 @@ public sealed partial class TidyTests
     private static readonly string[] CodeFolders = ["src", "samples", "tests", "benchmarks"];
 
     [Fact]
-    public void SourceFiles_StartWithTheLicence() => AssertNone(
-        CSharp().Where(f => !File.ReadLines(f).First().TrimStart('\uFEFF').StartsWith("// SPDX-License-Identifier: Apache-2.0", StringComparison.Ordinal)));
+    public void SourceFiles_StartWithTheLicence() =>
+        AssertNone(
+            CSharp()
+                .Where(f =>
+                    !File.ReadLines(f)
+                        .First()
+                        .TrimStart('\uFEFF')
+                        .StartsWith("// SPDX-License-Identifier: Apache-2.0", StringComparison.Ordinal)
+                )
+        );
 
     [Fact]
-    public void Tests_DoNotSleepOrSkip() => AssertNone(
-        RepositoryRoot.Files("tests", "*.cs")
-            .Where(f => !f.EndsWith(nameof(TidyTests) + ".cs", StringComparison.Ordinal))
-            .SelectMany(f => File.ReadLines(f).Select((line, i) => (Where: $"{f}:{i + 1}", line)))
-            .Where(l => SleepOrSkip().IsMatch(l.line))
-            .Select(l => l.Where));
+    public void Tests_DoNotSleepOrSkip() =>
+        AssertNone(
+            RepositoryRoot
+                .Files("tests", "*.cs")
+                .Where(f => !f.EndsWith(nameof(TidyTests) + ".cs", StringComparison.Ordinal))
+                .SelectMany(f => File.ReadLines(f).Select((line, i) => (Where: $"{f}:{i + 1}", line)))
+                .Where(l => SleepOrSkip().IsMatch(l.line))
+                .Select(l => l.Where)
+        );
 
     [Fact]
-    public void Tests_HaveOneLimitForHanging() => AssertNone(
-        RepositoryRoot.Files("tests", "*.cs")
-            .Where(f => !f.EndsWith(nameof(TidyTests) + ".cs", StringComparison.Ordinal))
-            .SelectMany(f => File.ReadLines(f).Select((line, i) => (Where: $"{f}:{i + 1}", line)))
-            .Where(l => OwnLimit().IsMatch(l.line))
-            .Select(l => $"{l.Where}: use TestLimits.Hang"));
+    public void Tests_HaveOneLimitForHanging() =>
+        AssertNone(
+            RepositoryRoot
+                .Files("tests", "*.cs")
+                .Where(f => !f.EndsWith(nameof(TidyTests) + ".cs", StringComparison.Ordinal))
+                .SelectMany(f => File.ReadLines(f).Select((line, i) => (Where: $"{f}:{i + 1}", line)))
+                .Where(l => OwnLimit().IsMatch(l.line))
+                .Select(l => $"{l.Where}: use TestLimits.Hang")
+        );
 
     [Fact]
-    public void Documents_HaveOneTitle() => AssertNone(
-        Directory.EnumerateFiles(RepositoryRoot.Path, "*.md")
-            .Concat(RepositoryRoot.Files("docs", "*.md"))
-            .Concat(RepositoryRoot.Files("src", "*.md"))
-            .Where(f => Titles(f) != 1));
+    public void Documents_HaveOneTitle() =>
+        AssertNone(
+            Directory
+                .EnumerateFiles(RepositoryRoot.Path, "*.md")
+                .Concat(RepositoryRoot.Files("docs", "*.md"))
+                .Concat(RepositoryRoot.Files("src", "*.md"))
+                .Where(f => Titles(f) != 1)
+        );
 
     [Fact]
-    public void Packages_HaveAReadme() => AssertNone(
-        Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
-            .Where(d => !d.EndsWith(".Generators", StringComparison.Ordinal))
-            .Where(d => !File.Exists(Path.Combine(d, "README.md"))));
+    public void Packages_HaveAReadme() =>
+        AssertNone(
+            Directory
+                .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
+                .Where(d => !d.EndsWith(".Generators", StringComparison.Ordinal))
+                .Where(d => !File.Exists(Path.Combine(d, "README.md")))
+        );
 
     [Fact]
     public void Scripts_NamedInContributing_Exist()
@@ -54,56 +74,91 @@ public sealed partial class TidyTests
     {
         string text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "CONTRIBUTING.md"));
 
-        AssertNone(RepositoryRoot.Files("eng", "*.sh").Select(RepositoryRoot.Relative).Where(s => !text.Contains(s, StringComparison.Ordinal)));
+        AssertNone(
+            RepositoryRoot.Files("eng", "*.sh").Select(RepositoryRoot.Relative).Where(s => !text.Contains(s, StringComparison.Ordinal))
+        );
     }
 
     [Fact]
-    public void Scripts_AreExecutableAndHaveAnInterpreter() => AssertNone(
-        TextFiles.All.Where(f => f.EndsWith(".sh", StringComparison.Ordinal) || f == ".ci/run")
-            .Select(f => Path.Combine(RepositoryRoot.Path, f))
-            .Where(f => (!OperatingSystem.IsWindows() && !File.GetUnixFileMode(f).HasFlag(UnixFileMode.UserExecute))
-                || !File.ReadLines(f).First().StartsWith("#!", StringComparison.Ordinal)));
+    public void Scripts_AreExecutableAndHaveAnInterpreter() =>
+        AssertNone(
+            TextFiles
+                .All.Where(f => f.EndsWith(".sh", StringComparison.Ordinal) || f == ".ci/run")
+                .Select(f => Path.Combine(RepositoryRoot.Path, f))
+                .Where(f =>
+                    (!OperatingSystem.IsWindows() && !File.GetUnixFileMode(f).HasFlag(UnixFileMode.UserExecute))
+                    || !File.ReadLines(f).First().StartsWith("#!", StringComparison.Ordinal)
+                )
+        );
 
     // With a wrong name, a script runs no test, or a test that it must leave out.
     [Fact]
-    public void Scripts_SelectTestsThatExist() => AssertNone(
-        TextFiles.All.Where(f => f.EndsWith(".sh", StringComparison.Ordinal))
-            .SelectMany(f => SelectedTests().Matches(File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)))
-                .Where(m => !RepositoryRoot.Files("tests", $"*{m.Groups[1].Value}.cs")
-                    .Any(t => File.ReadAllText(t).Contains(m.Groups[2].Value, StringComparison.Ordinal)))
-                .Select(m => $"{f}: {m.Value}")));
+    public void Scripts_SelectTestsThatExist() =>
+        AssertNone(
+            TextFiles
+                .All.Where(f => f.EndsWith(".sh", StringComparison.Ordinal))
+                .SelectMany(f =>
+                    SelectedTests()
+                        .Matches(File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)))
+                        .Where(m =>
+                            !RepositoryRoot
+                                .Files("tests", $"*{m.Groups[1].Value}.cs")
+                                .Any(t => File.ReadAllText(t).Contains(m.Groups[2].Value, StringComparison.Ordinal))
+                        )
+                        .Select(m => $"{f}: {m.Value}")
+                )
+        );
 
     [Fact]
-    public void Readmes_LinkToWhatExists() => AssertNone(
-        TextFiles.All.Where(f => f.EndsWith(".md", StringComparison.Ordinal))
-            .SelectMany(f => Link().Matches(File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)))
-                .Select(m => m.Groups[1].Value)
-                .Where(l => !l.Contains("://", StringComparison.Ordinal))
-                .Where(l => !Path.Exists(Path.Combine(RepositoryRoot.Path, Path.GetDirectoryName(f)!, l)))
-                .Select(l => $"{f}: {l}")));
+    public void Readmes_LinkToWhatExists() =>
+        AssertNone(
+            TextFiles
+                .All.Where(f => f.EndsWith(".md", StringComparison.Ordinal))
+                .SelectMany(f =>
+                    Link()
+                        .Matches(File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)))
+                        .Select(m => m.Groups[1].Value)
+                        .Where(l => !l.Contains("://", StringComparison.Ordinal))
+                        .Where(l => !Path.Exists(Path.Combine(RepositoryRoot.Path, Path.GetDirectoryName(f)!, l)))
+                        .Select(l => $"{f}: {l}")
+                )
+        );
 
     [Fact]
-    public void Packages_ArePackableAndDescribed() => AssertNone(
-        RepositoryRoot.Files("src", "*.csproj")
-            .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
-            .Where(f => File.ReadAllText(f) is var project
-                && (project.Contains("<IsPackable>", StringComparison.Ordinal) || !project.Contains("<Description>", StringComparison.Ordinal))));
+    public void Packages_ArePackableAndDescribed() =>
+        AssertNone(
+            RepositoryRoot
+                .Files("src", "*.csproj")
+                .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
+                .Where(f =>
+                    File.ReadAllText(f) is var project
+                    && (
+                        project.Contains("<IsPackable>", StringComparison.Ordinal)
+                        || !project.Contains("<Description>", StringComparison.Ordinal)
+                    )
+                )
+        );
 
     [Fact]
-    public void Samples_UseOnlyPublicMembers() => AssertNone(
-        from sample in RepositoryRoot.Files("samples", "*.csproj").Select(Path.GetFileNameWithoutExtension)
-        from package in RepositoryRoot.Files("src", "*.csproj")
-        where File.ReadAllText(package).Contains($"<InternalsVisibleTo Include=\"{sample}\"", StringComparison.Ordinal)
-        select $"{RepositoryRoot.Relative(package)} shows its internal members to {sample}");
+    public void Samples_UseOnlyPublicMembers() =>
+        AssertNone(
+            from sample in RepositoryRoot.Files("samples", "*.csproj").Select(Path.GetFileNameWithoutExtension)
+            from package in RepositoryRoot.Files("src", "*.csproj")
+            where File.ReadAllText(package).Contains($"<InternalsVisibleTo Include=\"{sample}\"", StringComparison.Ordinal)
+            select $"{RepositoryRoot.Relative(package)} shows its internal members to {sample}"
+        );
 
     [Fact]
     public void Solution_HoldsEveryProject()
     {
         string solution = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "Swarm.sln")).Replace('\\', '/');
 
-        AssertNone(CodeFolders.SelectMany(f => RepositoryRoot.Files(f, "*.csproj"))
-            .Select(RepositoryRoot.Relative)
-            .Where(p => !solution.Contains(p, StringComparison.Ordinal)));
+        AssertNone(
+            CodeFolders
+                .SelectMany(f => RepositoryRoot.Files(f, "*.csproj"))
+                .Select(RepositoryRoot.Relative)
+                .Where(p => !solution.Contains(p, StringComparison.Ordinal))
+        );
     }
 
     private static IEnumerable<string> CSharp() => CodeFolders.SelectMany(f => RepositoryRoot.Files(f, "*.cs"));

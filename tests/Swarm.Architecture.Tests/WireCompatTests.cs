@@ -18,9 +18,8 @@ public sealed partial class WireCompatTests
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
     [Fact]
-    public void Table_HoldsEveryMethodWithItsCallers() => Assert.Equal(
-        MethodRoles.All.Select(m => (m.Key, Who(m.Value))).Order(),
-        Table.Select(m => (m.Key, m.Value.Who)).Order());
+    public void Table_HoldsEveryMethodWithItsCallers() =>
+        Assert.Equal(MethodRoles.All.Select(m => (m.Key, Who(m.Value))).Order(), Table.Select(m => (m.Key, m.Value.Who)).Order());
 
     [Fact]
     public async Task Table_SaysWhatAManagerAnswers()
@@ -35,9 +34,14 @@ public sealed partial class WireCompatTests
 
         Assert.Equal(
             Table.Select(m => (m.Key, m.Value.Answer, m.Value.Sentence)).Order(),
-            MethodRoles.All.Keys.Select(m => binder.Messages.TryGetValue(m, out string? rejection)
-                ? (m, rejection.Length == 0 ? "supported" : "unimplemented", rejection)
-                : (m, "not there", "")).Order());
+            MethodRoles
+                .All.Keys.Select(m =>
+                    binder.Messages.TryGetValue(m, out string? rejection)
+                        ? (m, rejection.Length == 0 ? "supported" : "unimplemented", rejection)
+                        : (m, "not there", "")
+                )
+                .Order()
+        );
     }
 
     [Fact]
@@ -54,17 +58,19 @@ public sealed partial class WireCompatTests
         Assert.Equal(inCode.Order(), Rule().Matches(Text).Select(m => (m.Groups[1].Value, m.Groups[2].Value)).Order());
     }
 
-    private static string Who(AllowedCallers callers) => callers switch
-    {
-        AllowedCallers.Manager => "manager",
-        AllowedCallers.Manager | AllowedCallers.Worker => "worker, manager",
-        AllowedCallers.Manager | AllowedCallers.Client => "writing client, manager",
-        AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ExceptWorkers => "writing client with its own certificate, manager",
-        AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "client, manager",
-        AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers =>
-            "client with its own certificate, manager",
-        _ => callers.HasFlag(AllowedCallers.Client) ? "anyone" : "anyone except clients",
-    };
+    private static string Who(AllowedCallers callers) =>
+        callers switch
+        {
+            AllowedCallers.Manager => "manager",
+            AllowedCallers.Manager | AllowedCallers.Worker => "worker, manager",
+            AllowedCallers.Manager | AllowedCallers.Client => "writing client, manager",
+            AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ExceptWorkers =>
+                "writing client with its own certificate, manager",
+            AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "client, manager",
+            AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers =>
+                "client with its own certificate, manager",
+            _ => callers.HasFlag(AllowedCallers.Client) ? "anyone" : "anyone except clients",
+        };
 
     private static Dictionary<string, (string, string, string)> Read()
     {

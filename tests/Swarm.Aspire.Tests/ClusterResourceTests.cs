@@ -26,7 +26,8 @@ public sealed class ClusterResourceTests
             await Eventually.TrueAsync(
                 "three nodes are READY",
                 async () => (await Swarmctl.RunAsync(cluster.ControlSocket, "node", "ls")).Rows.Count(static r => r.Contains("READY")) == 3,
-                () => Task.FromResult(string.Join('\n', processes.Select(static p => p.Output))));
+                () => Task.FromResult(string.Join('\n', processes.Select(static p => p.Output)))
+            );
         }
         finally
         {

@@ -18,7 +18,11 @@ public sealed class ComposeTests : IDisposable
 {
     private static readonly (string, string)[] _webVariables = [("WEB_IMAGE", "localhost/web:1")];
     private static readonly (string, string)[] _cacheVariables =
-        [.. _webVariables, ("CACHE_PASSWORD", TestApplication.Password), ("CACHE_PASSWORD_URI", "p%2Bw")];
+    [
+        .. _webVariables,
+        ("CACHE_PASSWORD", TestApplication.Password),
+        ("CACHE_PASSWORD_URI", "p%2Bw"),
+    ];
 
     private readonly TestApplication _application = new();
 
@@ -28,7 +32,9 @@ public sealed class ComposeTests : IDisposable
     public async Task Publish_ReferenceToACache_ContainsThePasswordOnlyAsASecret()
     {
         Stack stack = await _application.PublishAsync(
-            static builder => TestApplication.AddWeb(builder).WithReference(builder.AddRedis("cache")), _cacheVariables);
+            static builder => TestApplication.AddWeb(builder).WithReference(builder.AddRedis("cache")),
+            _cacheVariables
+        );
 
         ContainerSpec cache = Find(stack, "cache").Task.Container;
         ContainerSpec web = Find(stack, "web").Task.Container;
@@ -47,12 +53,15 @@ public sealed class ComposeTests : IDisposable
     public async Task Publish_WebPage_CanBeUpdatedWithoutFailedRequests()
     {
         Stack stack = await _application.PublishAsync(
-            static builder => TestApplication.AddWeb(builder)
-                .WithHttpEndpoint(port: 80)
-                .WithExternalHttpEndpoints()
-                .WithHttpProbe(ProbeType.Readiness, "/health")
-                .WithReplicas(3),
-            _webVariables);
+            static builder =>
+                TestApplication
+                    .AddWeb(builder)
+                    .WithHttpEndpoint(port: 80)
+                    .WithExternalHttpEndpoints()
+                    .WithHttpProbe(ProbeType.Readiness, "/health")
+                    .WithReplicas(3),
+            _webVariables
+        );
 
         ServiceSpec web = Find(stack, "web");
         Assert.Equal((3UL, UpdateConfig.Types.UpdateOrder.StartFirst), (web.Replicated.Replicas, web.Update.Order));
@@ -72,13 +81,15 @@ public sealed class ComposeTests : IDisposable
         await File.WriteAllTextAsync(
             Path.Combine(project.CreateSubdirectory("Properties").FullName, "launchSettings.json"),
             """{"profiles":{"http":{"commandName":"Project","applicationUrl":"http://localhost:5123"}}}""",
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         string file = Path.Combine(project.FullName, "Web.csproj");
         await File.WriteAllTextAsync(file, "<Project Sdk=\"Microsoft.NET.Sdk.Web\" />", TestContext.Current.CancellationToken);
 
         Stack stack = await _application.PublishAsync(
             builder => builder.AddProject("web", file).WithEndpoint("http", static http => http.Port = 8080).WithExternalHttpEndpoints(),
-            _webVariables);
+            _webVariables
+        );
 
         PortConfig port = Assert.Single(Find(stack, "web").Endpoint.Ports);
         Assert.Equal((8080U, 8080U), (port.PublishedPort, port.TargetPort));
@@ -91,7 +102,9 @@ public sealed class ComposeTests : IDisposable
     public async Task Probe_RunsInAContainer_AndExplainsAFailure(string status, int exitCode)
     {
         Stack stack = await _application.PublishAsync(
-            static builder => TestApplication.AddWeb(builder).WithHttpEndpoint().WithHttpProbe(ProbeType.Readiness, "/health"), _webVariables);
+            static builder => TestApplication.AddWeb(builder).WithHttpEndpoint().WithHttpProbe(ProbeType.Readiness, "/health"),
+            _webVariables
+        );
         using var server = new TcpListener(IPAddress.Loopback, 0);
         server.Start();
         int port = ((IPEndPoint)server.LocalEndpoint).Port;
@@ -130,7 +143,8 @@ public sealed class ComposeTests : IDisposable
                 IResourceBuilder<ProjectResource> api = TestApplication.AddWeb(builder, "api").WithHttpEndpoint().WithHttpsEndpoint();
                 TestApplication.AddWeb(builder).WithReference(api).WaitFor(api);
             },
-            [.. _webVariables, ("API_IMAGE", "localhost/api:1")]);
+            [.. _webVariables, ("API_IMAGE", "localhost/api:1")]
+        );
 
         ServiceSpec web = Find(stack, "web");
         Assert.Contains("services__api__http__0=http://api:8080", web.Task.Container.Env);
@@ -148,8 +162,12 @@ public sealed class ComposeTests : IDisposable
         string settings = Path.Combine(Directory.CreateDirectory(_application.Output).FullName, "app.conf");
         await File.WriteAllTextAsync(settings, "color blue", TestContext.Current.CancellationToken);
 
-        Stack stack = await _application.PublishAsync(builder => builder.AddContainer("db", "postgres", "17")
-            .WithVolume("data", "/var/lib/data").WithBindMount(settings, "/etc/app.conf", isReadOnly: true));
+        Stack stack = await _application.PublishAsync(builder =>
+            builder
+                .AddContainer("db", "postgres", "17")
+                .WithVolume("data", "/var/lib/data")
+                .WithBindMount(settings, "/etc/app.conf", isReadOnly: true)
+        );
 
         ServiceSpec database = Find(stack, "db");
         Assert.Equal(UpdateConfig.Types.UpdateOrder.StopFirst, database.Update.Order);
@@ -164,7 +182,8 @@ public sealed class ComposeTests : IDisposable
         Stack stack = await _application.PublishAsync(static builder =>
         {
             IResourceBuilder<ParameterResource> color = builder.AddParameter("color", "dark blue");
-            builder.AddContainer("app", "app", "1")
+            builder
+                .AddContainer("app", "app", "1")
                 .WithEnvironment("TEXT", "$HOME {{.Node.ID}} ${X}")
                 .WithEnvironment("COLOR", color)
                 .WithEnvironment("BOTH", $"$color={color}")
@@ -182,8 +201,30 @@ public sealed class ComposeTests : IDisposable
     {
         string[] texts =
         [
-            "007", "1.10", "0x1F", "yes", "Off", "null", "~", "a: b", "a #b", "#a", "- a", "[a", "{a}", "'a'", "\"a\"", "it's \"a\"",
-            "$HOME ${X} $$", "C:\\new\\", " a ", "a\nb\n", "a\r\nb", "\ta\t", "it's $5\n\\n", "é 😀",
+            "007",
+            "1.10",
+            "0x1F",
+            "yes",
+            "Off",
+            "null",
+            "~",
+            "a: b",
+            "a #b",
+            "#a",
+            "- a",
+            "[a",
+            "{a}",
+            "'a'",
+            "\"a\"",
+            "it's \"a\"",
+            "$HOME ${X} $$",
+            "C:\\new\\",
+            " a ",
+            "a\nb\n",
+            "a\r\nb",
+            "\ta\t",
+            "it's $5\n\\n",
+            "é 😀",
         ];
 
         Stack stack = await _application.PublishAsync(builder =>
@@ -197,7 +238,8 @@ public sealed class ComposeTests : IDisposable
 
         Assert.Equal(
             texts.SelectMany(static (text, i) => new[] { $"TEXT{i}={text}", $"VALUE{i}={text}" }).Order(StringComparer.Ordinal),
-            Find(stack, "app").Task.Container.Env.Order(StringComparer.Ordinal));
+            Find(stack, "app").Task.Container.Env.Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -213,7 +255,8 @@ public sealed class ComposeTests : IDisposable
             },
             ("WEB_IMAGE_2", "localhost/web:1"),
             ("KEY_URI", "c"),
-            ("KEY_URI_2", "a%2Bb"));
+            ("KEY_URI_2", "a%2Bb")
+        );
 
         ContainerSpec web = Find(stack, "web").Task.Container;
         Assert.Equal("localhost/web:1", web.Image);
@@ -221,7 +264,8 @@ public sealed class ComposeTests : IDisposable
         Assert.Contains("""KEYS={{secret "key-uri-2"}} {{secret "key-uri"}}""", web.Env);
         Assert.Equal(
             ["shop_key-uri-2=a%2Bb", "shop_key-uri=c"],
-            stack.Secrets.Select(static s => $"{s.Annotations.Name}={s.Data.ToStringUtf8()}").Order(StringComparer.Ordinal));
+            stack.Secrets.Select(static s => $"{s.Annotations.Name}={s.Data.ToStringUtf8()}").Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -231,7 +275,9 @@ public sealed class ComposeTests : IDisposable
         {
             IResourceBuilder<ParameterResource> account = builder.AddParameter("account", "a+b");
             IResourceBuilder<ConnectionStringResource> queue = builder.AddConnectionString(
-                "queue", ReferenceExpression.Create($"amqp://{account:URI}@queue"));
+                "queue",
+                ReferenceExpression.Create($"amqp://{account:URI}@queue")
+            );
             builder.AddContainer("app", "app", "1").WithEnvironment("NEXT", $"?next={queue:uri}").WithEnvironment("QUEUE", $"{queue}");
         });
 
@@ -254,9 +300,11 @@ public sealed class ComposeTests : IDisposable
     [Fact]
     public async Task PublishAsSwarmService_WrongKey_NamesTheKey()
     {
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _application.PublishAsync(
-            static builder => builder.AddContainer("app", "app", "1")
-                .PublishAsSwarmService(static service => service["memory_limit"] = "1g")));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _application.PublishAsync(static builder =>
+                builder.AddContainer("app", "app", "1").PublishAsSwarmService(static service => service["memory_limit"] = "1g")
+            )
+        );
 
         Assert.Contains("memory_limit", error.Message, StringComparison.Ordinal);
     }
@@ -264,11 +312,13 @@ public sealed class ComposeTests : IDisposable
     [Fact]
     public async Task Publish_ReferenceToAProgram_ExplainsWhatToDo()
     {
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => _application.PublishAsync(static builder =>
-        {
-            IResourceBuilder<ExecutableResource> tool = builder.AddExecutable("tool", "tool", ".").WithHttpEndpoint(targetPort: 5000);
-            builder.AddContainer("app", "app", "1").WithEnvironment("TOOL", tool.GetEndpoint("http"));
-        }));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _application.PublishAsync(static builder =>
+            {
+                IResourceBuilder<ExecutableResource> tool = builder.AddExecutable("tool", "tool", ".").WithHttpEndpoint(targetPort: 5000);
+                builder.AddContainer("app", "app", "1").WithEnvironment("TOOL", tool.GetEndpoint("http"));
+            })
+        );
 
         Assert.Contains("use PublishAsDockerFile", error.Message, StringComparison.Ordinal);
     }

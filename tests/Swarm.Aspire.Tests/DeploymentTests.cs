@@ -22,10 +22,10 @@ public sealed class DeploymentTests : IAsyncLifetime
 
     private TestCluster Cluster => _cluster!;
 
-    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(new TestClusterOptions
-    {
-        Executors = name => [_nodes.GetOrAdd(name, static _ => new ContainerExecutor())],
-    });
+    public async ValueTask InitializeAsync() =>
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Executors = name => [_nodes.GetOrAdd(name, static _ => new ContainerExecutor())] }
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -83,12 +83,14 @@ public sealed class DeploymentTests : IAsyncLifetime
     [Fact]
     public async Task Deploy_WithoutACluster_FailsBeforeTheImagesAreBuilt()
     {
-        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => _application.RunAsync("deploy", builder =>
-        {
-            AddResources(builder);
-            SwarmEnvironmentOptions options = builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options;
-            (options.Connector, options.ControlSocket) = (null, "/nowhere/swarmd.sock");
-        }));
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _application.RunAsync("deploy", builder =>
+            {
+                AddResources(builder);
+                SwarmEnvironmentOptions options = builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options;
+                (options.Connector, options.ControlSocket) = (null, "/nowhere/swarmd.sock");
+            })
+        );
 
         Assert.Contains("To deploy to another cluster, set SWARM_CLIENT to a client file", error.Message, StringComparison.Ordinal);
         Assert.Equal(0, _application.Images.Built);
@@ -102,14 +104,16 @@ public sealed class DeploymentTests : IAsyncLifetime
             AddResources(builder);
             builder.AddContainerRegistry("registry", "127.0.0.1:1", "team");
             ProjectResource web = builder.Resources.OfType<ProjectResource>().Single();
-            web.Annotations.Add(new PipelineConfigurationAnnotation(context =>
-            {
-                // The test writes no real image, so it needs no container runtime.
-                foreach (PipelineStep step in context.GetSteps(web, WellKnownPipelineTags.BuildCompute))
+            web.Annotations.Add(
+                new PipelineConfigurationAnnotation(context =>
                 {
-                    step.DependsOnSteps.Remove(WellKnownPipelineSteps.CheckContainerRuntime);
-                }
-            }));
+                    // The test writes no real image, so it needs no container runtime.
+                    foreach (PipelineStep step in context.GetSteps(web, WellKnownPipelineTags.BuildCompute))
+                    {
+                        step.DependsOnSteps.Remove(WellKnownPipelineSteps.CheckContainerRuntime);
+                    }
+                })
+            );
         });
 
         Assert.Equal(["web"], _application.Images.Pushed);
@@ -133,16 +137,21 @@ public sealed class DeploymentTests : IAsyncLifetime
     [Fact]
     public async Task Deploy_SeveralServicesCannotRun_NamesAll()
     {
-        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => _application.RunAsync("deploy", builder =>
-        {
-            AddResources(builder);
-            builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Timeout = TimeSpan.FromSeconds(3);
-            foreach (IResource resource in builder.Resources.Where(static r => r.Name is "cache" or "web"))
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            _application.RunAsync("deploy", builder =>
             {
-                builder.CreateResourceBuilder((IComputeResource)resource).PublishAsSwarmService(static service =>
-                    service["deploy"]!["placement"] = JsonNode.Parse("""{ "constraints": ["node.labels.zone==nowhere"] }"""));
-            }
-        }));
+                AddResources(builder);
+                builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Timeout = TimeSpan.FromSeconds(3);
+                foreach (IResource resource in builder.Resources.Where(static r => r.Name is "cache" or "web"))
+                {
+                    builder
+                        .CreateResourceBuilder((IComputeResource)resource)
+                        .PublishAsSwarmService(static service =>
+                            service["deploy"]!["placement"] = JsonNode.Parse("""{ "constraints": ["node.labels.zone==nowhere"] }""")
+                        );
+                }
+            })
+        );
 
         Assert.Contains("service shop_cache: 0/1 tasks are running", error.Message, StringComparison.Ordinal);
         Assert.Contains("service shop_web: 0/2 tasks are running", error.Message, StringComparison.Ordinal);
@@ -157,8 +166,8 @@ public sealed class DeploymentTests : IAsyncLifetime
         await _application.RunAsync("deploy", builder =>
         {
             AddResources(builder);
-            builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Connector =
-                () => new SwarmClient(Cluster.Client.Invoker.Intercept(cleaning));
+            builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Connector = () =>
+                new SwarmClient(Cluster.Client.Invoker.Intercept(cleaning));
         });
 
         Assert.Equal(1, cleaning.Calls);
@@ -173,8 +182,8 @@ public sealed class DeploymentTests : IAsyncLifetime
         await _application.RunAsync("deploy", builder =>
         {
             AddResources(builder);
-            builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Connector =
-                () => new SwarmClient(Cluster.Client.Invoker.Intercept(transfer));
+            builder.Resources.OfType<SwarmEnvironmentResource>().Single().Options.Connector = () =>
+                new SwarmClient(Cluster.Client.Invoker.Intercept(transfer));
         });
 
         Assert.Equal(1, transfer.Calls);
@@ -202,11 +211,15 @@ public sealed class DeploymentTests : IAsyncLifetime
     {
         builder.AddSwarmEnvironment("shop", options => options.Connector = () => Cluster.Client);
         IResourceBuilder<RedisResource> cache = builder.AddRedis("cache").WithImageRegistry(null).WithImage("localhost/redis");
-        TestApplication.AddWeb(builder).WithReference(cache).WithReplicas(2).PublishAsSwarmService(static service =>
-        {
-            // The test does not wait to see whether new tasks fail.
-            service["deploy"]!["update_config"]!["monitor"] = "1ms";
-            service["deploy"]!["labels"] = null;
-        });
+        TestApplication
+            .AddWeb(builder)
+            .WithReference(cache)
+            .WithReplicas(2)
+            .PublishAsSwarmService(static service =>
+            {
+                // The test does not wait to see whether new tasks fail.
+                service["deploy"]!["update_config"]!["monitor"] = "1ms";
+                service["deploy"]!["labels"] = null;
+            });
     }
 }

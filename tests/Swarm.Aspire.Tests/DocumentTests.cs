@@ -18,10 +18,12 @@ public sealed class DocumentTests : IDisposable
     [Fact]
     public void Page_NamesTheVersionOfAspire()
     {
-        string version = XDocument.Load(Path.Combine(Tool.Root, "Directory.Packages.props"))
+        string version = XDocument
+            .Load(Path.Combine(Tool.Root, "Directory.Packages.props"))
             .Descendants("PackageVersion")
             .Single(static p => p.Attribute("Include")?.Value == "Aspire.Hosting")
-            .Attribute("Version")!.Value;
+            .Attribute("Version")!
+            .Value;
         string page = File.ReadAllText(Path.Combine(Tool.Root, Document));
 
         Assert.Contains($"Aspire.AppHost.Sdk/{version}\"", page, StringComparison.Ordinal);
@@ -30,9 +32,11 @@ public sealed class DocumentTests : IDisposable
     }
 
     [Fact]
-    public async Task Application_WithACache_HasThreeServices() => Assert.Equal(
-        ["shop_cache", "shop_worker", "shop_web"],
-        (await PublishAsync(Document, "AddRedis", Projects)).Services.Select(static s => s.Annotations.Name));
+    public async Task Application_WithACache_HasThreeServices() =>
+        Assert.Equal(
+            ["shop_cache", "shop_worker", "shop_web"],
+            (await PublishAsync(Document, "AddRedis", Projects)).Services.Select(static s => s.Annotations.Name)
+        );
 
     [Fact]
     public async Task Application_ChangedService_HasTheLimit()
@@ -43,29 +47,40 @@ public sealed class DocumentTests : IDisposable
     }
 
     [Fact]
-    public async Task Readme_Container_HasItsPort() => Assert.Equal(
-        8080U, Assert.Single(Assert.Single((await PublishAsync("src/Swarm.Aspire/README.md", "AddContainer")).Services).Endpoint.Ports).PublishedPort);
+    public async Task Readme_Container_HasItsPort() =>
+        Assert.Equal(
+            8080U,
+            Assert
+                .Single(Assert.Single((await PublishAsync("src/Swarm.Aspire/README.md", "AddContainer")).Services).Endpoint.Ports)
+                .PublishedPort
+        );
 
     // Without an environment, this program has nothing to deploy.
     [Fact]
-    public Task Cluster_InAPipeline_IsIgnored() => DocumentedCode.RunAsync(Document, "AddSwarmCluster", Projects, Arguments("build-prereq"));
+    public Task Cluster_InAPipeline_IsIgnored() =>
+        DocumentedCode.RunAsync(Document, "AddSwarmCluster", Projects, Arguments("build-prereq"));
 
     private static (string From, string To) Projects => ("samples/Orders", Path.Combine(Tool.Root, "samples", "Orders"));
 
-    private (string From, string To) Arguments(string step) => (
-        "CreateBuilder(args)",
-        $"""
-        CreateBuilder([
-            "--operation", "publish", "--step", "{step}", "--output-path", "{_directory}", "--clear-cache", "true",
-            "--Parameters:cache-password", "secret"])
-        """);
+    private (string From, string To) Arguments(string step) =>
+        (
+            "CreateBuilder(args)",
+            $"""
+            CreateBuilder([
+                "--operation", "publish", "--step", "{step}", "--output-path", "{_directory}", "--clear-cache", "true",
+                "--Parameters:cache-password", "secret"])
+            """
+        );
 
     private async Task<Stack> PublishAsync(string document, string text, params (string From, string To)[] replaced)
     {
         await DocumentedCode.RunAsync(document, text, [.. replaced, Arguments("publish")]);
         var variables = new Dictionary<string, string>
         {
-            ["WEB_IMAGE"] = "web", ["WORKER_IMAGE"] = "worker", ["CACHE_PASSWORD"] = "secret", ["CACHE_PASSWORD_URI"] = "secret",
+            ["WEB_IMAGE"] = "web",
+            ["WORKER_IMAGE"] = "worker",
+            ["CACHE_PASSWORD"] = "secret",
+            ["CACHE_PASSWORD_URI"] = "secret",
         };
         return ComposeFile.Load("shop", [Path.Combine(_directory, "compose.yaml")], new ComposeOptions { Variables = variables });
     }

@@ -12,10 +12,12 @@ public sealed class EnvironmentOptionsTests
     public void AddSwarmEnvironment_TimeoutNotGreaterThanZero_IsRejected(int seconds)
     {
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(
-            new DistributedApplicationOptions { Args = [], DisableDashboard = true });
+            new DistributedApplicationOptions { Args = [], DisableDashboard = true }
+        );
 
-        ArgumentOutOfRangeException error = Assert.Throws<ArgumentOutOfRangeException>(
-            () => builder.AddSwarmEnvironment("shop", options => options.Timeout = TimeSpan.FromSeconds(seconds)));
+        ArgumentOutOfRangeException error = Assert.Throws<ArgumentOutOfRangeException>(() =>
+            builder.AddSwarmEnvironment("shop", options => options.Timeout = TimeSpan.FromSeconds(seconds))
+        );
 
         Assert.Contains("Timeout", error.Message, StringComparison.Ordinal);
     }

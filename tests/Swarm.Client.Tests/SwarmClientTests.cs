@@ -30,8 +30,9 @@ public sealed class SwarmClientTests
         await using TestManager manager = await TestManager.StartAsync();
         Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
 
-        await AssertRejectedAsync(
-            SwarmErrorCode.NotFound, $"service {web.Id[..1]} not found", () => manager.Client.Services.ResolveAsync(web.Id[..1], Cancellation));
+        await AssertRejectedAsync(SwarmErrorCode.NotFound, $"service {web.Id[..1]} not found", () =>
+            manager.Client.Services.ResolveAsync(web.Id[..1], Cancellation)
+        );
         Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync(web.Id[..4], Cancellation)).Id);
     }
 
@@ -43,14 +44,15 @@ public sealed class SwarmClientTests
         await manager.PutAsync(TestObjects.Node("n2", "same"));
 
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node nothere not found", () =>
-            manager.Client.Nodes.ResolveAsync("nothere", Cancellation));
-        await AssertRejectedAsync(
-            SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found)", () =>
-                manager.Client.Nodes.ResolveAsync("same", Cancellation));
+            manager.Client.Nodes.ResolveAsync("nothere", Cancellation)
+        );
+        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found)", () =>
+            manager.Client.Nodes.ResolveAsync("same", Cancellation)
+        );
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node n not found", () => manager.Client.Nodes.ResolveAsync("n", Cancellation));
-        await AssertRejectedAsync(
-            SwarmErrorCode.InvalidArgument, "service: an ID or a name is required", () =>
-                manager.Client.Services.ResolveAsync("", Cancellation));
+        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "service: an ID or a name is required", () =>
+            manager.Client.Services.ResolveAsync("", Cancellation)
+        );
     }
 
     [Fact]
@@ -60,17 +62,25 @@ public sealed class SwarmClientTests
         ByteString data = ByteString.CopyFrom(new byte[40_000]);
         for (int i = 0; i < 5; i++)
         {
-            await manager.PutAsync(new Config
-            {
-                Id = $"a{i}{new string('z', 23)}", Spec = new ConfigSpec { Annotations = new Annotations { Name = $"c{i}" }, Data = data },
-            });
+            await manager.PutAsync(
+                new Config
+                {
+                    Id = $"a{i}{new string('z', 23)}",
+                    Spec = new ConfigSpec
+                    {
+                        Annotations = new Annotations { Name = $"c{i}" },
+                        Data = data,
+                    },
+                }
+            );
         }
 
         IReadOnlyList<Config> configs = await manager.Client.Configs.ListAsync(cancellationToken: Cancellation);
 
         Assert.Equal(["c0", "c1", "c2", "c3", "c4"], configs.Select(static c => c.Spec.Annotations.Name));
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => manager.Client.Configs.ListAsync(new() { IdPrefixes = { "a" } }, Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            manager.Client.Configs.ListAsync(new() { IdPrefixes = { "a" } }, Cancellation)
+        );
         Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
     }
 
@@ -89,13 +99,21 @@ public sealed class SwarmClientTests
                 {
                     // Another client writes the service between the read and the write of this client.
                     Service seen = manager.Writer.Committed.Get<Service>(service.Id)!;
-                    manager.WriteAsync(tx => tx.Update(seen.WithSpec(seen.Spec.WithAnnotations(
-                        new Annotations { Name = "web", Labels = { ["other"] = "writer" } })))).Wait(Cancellation);
+                    manager
+                        .WriteAsync(tx =>
+                            tx.Update(
+                                seen.WithSpec(
+                                    seen.Spec.WithAnnotations(new Annotations { Name = "web", Labels = { ["other"] = "writer" } })
+                                )
+                            )
+                        )
+                        .Wait(Cancellation);
                 }
 
                 spec.Replicated.Replicas = 9;
             },
-            Cancellation);
+            Cancellation
+        );
 
         Assert.Equal(2, tries);
         Assert.Equal(9UL, updated.Spec.Replicated.Replicas);
@@ -107,13 +125,24 @@ public sealed class SwarmClientTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "s" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation);
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "s" },
+                Data = ByteString.CopyFromUtf8("x"),
+            },
+            Cancellation
+        );
 
-        await AssertRejectedAsync(
-            SwarmErrorCode.AlreadyExists,
-            "name conflicts with an existing object: secret s already exists",
-            () => manager.Client.Secrets.CreateAsync(
-                new SecretSpec { Annotations = new Annotations { Name = "s" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation));
+        await AssertRejectedAsync(SwarmErrorCode.AlreadyExists, "name conflicts with an existing object: secret s already exists", () =>
+            manager.Client.Secrets.CreateAsync(
+                new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "s" },
+                    Data = ByteString.CopyFromUtf8("x"),
+                },
+                Cancellation
+            )
+        );
     }
 
     [Fact]
@@ -133,7 +162,11 @@ public sealed class SwarmClientTests
             }
         });
         ServiceProgress last = await manager.Client.Services.WaitAsync(
-            service.Id, new ServiceWaitOptions { StableFor = TimeSpan.FromSeconds(1) }, progress, Cancellation);
+            service.Id,
+            new ServiceWaitOptions { StableFor = TimeSpan.FromSeconds(1) },
+            progress,
+            Cancellation
+        );
 
         Assert.Equal(ServicePhase.Converged, last.Phase);
         Assert.Equal(["0/2 Converging", "1/2 Converging", "2/2 Converged"], seen);
@@ -149,7 +182,8 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(
             SwarmErrorCode.DeadlineExceeded,
             "service web: 0/2 tasks are running after 300 s (web.1: no suitable node)",
-            () => manager.Client.Services.WaitAsync(service.Id, cancellationToken: Cancellation));
+            () => manager.Client.Services.WaitAsync(service.Id, cancellationToken: Cancellation)
+        );
     }
 
     [Fact]
@@ -167,7 +201,8 @@ public sealed class SwarmClientTests
             service,
             "service web: 0/1 tasks are running after 300 s (",
             "web.1 is assigned to node-1, but this node is not READY",
-            ")");
+            ")"
+        );
     }
 
     [Fact]
@@ -184,7 +219,8 @@ public sealed class SwarmClientTests
             await manager.Client.Services.CreateAsync(spec, Cancellation),
             "service web: 0/0 tasks are running after 300 s (",
             "no node can run it; node-1: does not meet node.labels.gpu==true",
-            "). Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\", or change the constraints");
+            "). Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\", or change the constraints"
+        );
     }
 
     [Fact]
@@ -192,13 +228,18 @@ public sealed class SwarmClientTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Service service = TestObjects.Service();
-        service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Paused, Message = "update paused due to no suitable node" };
+        service.UpdateStatus = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Paused,
+            Message = "update paused due to no suitable node",
+        };
         await manager.PutAsync(service);
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
             "service web is paused: the update failed (no suitable node). Correct the service with \"swarmctl service update web\"",
-            () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation));
+            () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
+        );
     }
 
     [Fact]
@@ -208,7 +249,8 @@ public sealed class SwarmClientTests
         Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus
         {
-            State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "update rolled back due to failure or early termination of task bad",
+            State = UpdateStatus.Types.UpdateState.RollbackCompleted,
+            Message = "update rolled back due to failure or early termination of task bad",
         };
         ClusterTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "command not found: /nope");
         failed.DesiredState = TaskState.Shutdown;
@@ -220,7 +262,8 @@ public sealed class SwarmClientTests
             SwarmErrorCode.FailedPrecondition,
             "service web was rolled back: the update failed (command not found: /nope). Show the failed change with "
                 + "\"swarmctl service diff web\", and correct it with \"swarmctl service update web\"",
-            () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation));
+            () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
+        );
     }
 
     [Fact]
@@ -237,12 +280,15 @@ public sealed class SwarmClientTests
     public async Task Logs_Lines_ComeAsSent()
     {
         var lines = new LogLines(
-            new LogMessage { Data = ByteString.CopyFromUtf8("one") }, new LogMessage { Data = ByteString.CopyFromUtf8("two") });
+            new LogMessage { Data = ByteString.CopyFromUtf8("one") },
+            new LogMessage { Data = ByteString.CopyFromUtf8("two") }
+        );
         await using TestManager manager = await TestManager.StartAsync(logs: lines);
         var read = new List<string>();
 
-        await foreach (LogMessage line in manager.Client.Logs.ReadAsync(new LogSelector { ServiceIds =
-            { "s" } }, cancellationToken: Cancellation))
+        await foreach (
+            LogMessage line in manager.Client.Logs.ReadAsync(new LogSelector { ServiceIds = { "s" } }, cancellationToken: Cancellation)
+        )
         {
             read.Add(line.Data.ToStringUtf8());
         }
@@ -255,10 +301,13 @@ public sealed class SwarmClientTests
     private static async Task AssertExplainedAsync(TestManager manager, Service service, string before, string reason, string after)
     {
         var reasons = new List<string>();
-        await AssertRejectedAsync(
-            SwarmErrorCode.DeadlineExceeded,
-            before + reason + after,
-            () => manager.Client.Services.WaitAsync(service.Id, progress: new Reporter(p => reasons.Add(p.Reason)), cancellationToken: Cancellation));
+        await AssertRejectedAsync(SwarmErrorCode.DeadlineExceeded, before + reason + after, () =>
+            manager.Client.Services.WaitAsync(
+                service.Id,
+                progress: new Reporter(p => reasons.Add(p.Reason)),
+                cancellationToken: Cancellation
+            )
+        );
         Assert.Equal(reason, reasons[^1]);
     }
 

@@ -13,7 +13,16 @@ public sealed class ObjectNamingTests
     {
         var spec = new NodeSpec { Annotations = _own };
 
-        Assert.Equal("node-1", ObjectNaming.GetName(new Node { Spec = spec, Description = new NodeDescription { Hostname = "node-1" } }));
+        Assert.Equal(
+            "node-1",
+            ObjectNaming.GetName(
+                new Node
+                {
+                    Spec = spec,
+                    Description = new NodeDescription { Hostname = "node-1" },
+                }
+            )
+        );
         Assert.Equal("own", ObjectNaming.GetName(new Node { Spec = spec, Description = new NodeDescription() }));
         Assert.Equal("", ObjectNaming.GetName(new Node()));
     }
@@ -33,6 +42,15 @@ public sealed class ObjectNamingTests
         Assert.All(named, static o => Assert.Equal("own", ObjectNaming.GetName(o)));
         Assert.Equal("", ObjectNaming.GetName(new Service()));
         Assert.Equal(
-            "web.2.id1", ObjectNaming.GetName(new ClusterTask { Id = "id1", Slot = 2, ServiceAnnotations = new Annotations { Name = "web" } }));
+            "web.2.id1",
+            ObjectNaming.GetName(
+                new ClusterTask
+                {
+                    Id = "id1",
+                    Slot = 2,
+                    ServiceAnnotations = new Annotations { Name = "web" },
+                }
+            )
+        );
     }
 }

@@ -60,10 +60,14 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Service_ThatCannotRun_SaysWhyForEachNode()
     {
-        Service service = await cluster.Client.Services.CreateAsync(TestWorkload.Service(
-            "large", 1, static spec => spec.Task.Placement = new Placement { Constraints = { "node.labels.disk == ssd" } }));
-        await cluster.Cluster.WaitUntilAsync(
-            "the task waits", state => state.All<ClusterTask>().Any(t => t.ServiceId == service.Id && t.Status.Err.Length > 0));
+        Service service = await cluster.Client.Services.CreateAsync(
+            TestWorkload.Service("large", 1, static spec =>
+                spec.Task.Placement = new Placement { Constraints = { "node.labels.disk == ssd" } }
+            )
+        );
+        await cluster.Cluster.WaitUntilAsync("the task waits", state =>
+            state.All<ClusterTask>().Any(t => t.ServiceId == service.Id && t.Status.Err.Length > 0)
+        );
 
         ServiceDetails details = (await App.GetAsync($"api/services/{service.Id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         SlotDetails slot = Assert.Single(details.Slots);
@@ -79,14 +83,23 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     public async Task Job_OfAHostProgram_ShowsItsLastRuns()
     {
         await using TestCluster own = await TestCluster.StartAsync(
-            new TestClusterOptions { Managers = 1, Workers = 0, ConfigureNode = static node => node.AddJob<Import>("import", retries: 0) });
+            new TestClusterOptions
+            {
+                Managers = 1,
+                Workers = 0,
+                ConfigureNode = static node => node.AddJob<Import>("import", retries: 0),
+            }
+        );
         await using DashboardApp app = await DashboardApp.StartAsync(own.Client);
         await own.Client.Jobs.RunAsync("import", "march").WaitAsync(TestLimits.Hang);
         await Assert.ThrowsAsync<SwarmException>(() => own.Client.Jobs.RunAsync("import").WaitAsync(TestLimits.Hang));
 
         ApiResult details = await app.GetAsync($"api/services/{own.State.GetByName<Service>("import")!.Id}");
 
-        Assert.Matches("^run 1 started at .* failed after .*no file\nrun 0 started at .* completed after .*$", string.Join('\n', details.GetTexts("runs")));
+        Assert.Matches(
+            "^run 1 started at .* failed after .*no file\nrun 0 started at .* completed after .*$",
+            string.Join('\n', details.GetTexts("runs"))
+        );
     }
 
     [Fact]
@@ -113,7 +126,9 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         await cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["by"] = "somebody else");
 
         ApiResult result = await App.PostAsync(
-            "api/actions", $$"""{"kind":"restart","id":"{{id}}","version":"{{preview.GetText("version")}}"}""");
+            "api/actions",
+            $$"""{"kind":"restart","id":"{{id}}","version":"{{preview.GetText("version")}}"}"""
+        );
 
         Assert.Equal(409, result.Status);
         Assert.Contains("has changed since the preview", result.Error, StringComparison.Ordinal);
@@ -154,11 +169,16 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         Assert.Equal(["ana (dashboard on node-1)", "manager node-1"], details.History.Select(static r => r.Author));
         Assert.Equal(
             [
-                "manager node-1 changed variables: environment variable KEY", "manager node-1 created variables: ",
+                "manager node-1 changed variables: environment variable KEY",
+                "manager node-1 created variables: ",
                 "ana (dashboard on node-1) changed signed: replicas 2",
             ],
-            forReaders.Json.Deserialize(DashboardJson.Default.IReadOnlyListChangeRow)!
-                .Select(static c => $"{c.Author} {c.Action} {c.Name}: {string.Concat(c.Changes.Select(static s => $"{s.Label} {s.After}"))}"));
+            forReaders
+                .Json.Deserialize(DashboardJson.Default.IReadOnlyListChangeRow)!
+                .Select(static c =>
+                    $"{c.Author} {c.Action} {c.Name}: {string.Concat(c.Changes.Select(static s => $"{s.Label} {s.After}"))}"
+                )
+        );
         Assert.Contains("KEY=hidden", (await App.GetAsync("api/changes")).Body, StringComparison.Ordinal);
         Assert.Equal(400, (await App.GetAsync("api/changes?count=501")).Status);
     }
@@ -168,10 +188,28 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     {
         ByteString data = ByteString.CopyFromUtf8("hidden");
         await cluster.Client.Networks.CreateAsync(NetworkBuilder.Overlay("back").Encrypted());
-        await cluster.Client.Secrets.CreateAsync(new SecretSpec { Annotations = new Annotations { Name = "key" }, Data = data });
-        await cluster.Client.Configs.CreateAsync(new ConfigSpec { Annotations = new Annotations { Name = "site" }, Data = data });
-        string id = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("user", 0).Network("back")
-            .Container(static c => c.Image("web:1").Secret("key").Config("site").Volume("data", "/data")))).Id;
+        await cluster.Client.Secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "key" },
+                Data = data,
+            }
+        );
+        await cluster.Client.Configs.CreateAsync(
+            new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "site" },
+                Data = data,
+            }
+        );
+        string id = (
+            await cluster.Client.Services.CreateAsync(
+                ServiceBuilder
+                    .Replicated("user", 0)
+                    .Network("back")
+                    .Container(static c => c.Image("web:1").Secret("key").Config("site").Volume("data", "/data"))
+            )
+        ).Id;
         await cluster.Client.Secrets.CreateVersionAsync("key", data);
 
         ApiResult result = await App.GetAsync("api/objects");
@@ -179,8 +217,12 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
 
         Assert.Equal(
             ["back encrypted", "key earlier version", "site ", "data "],
-            all.Networks.Concat(all.Secrets).Concat(all.Configs).Concat(all.Volumes).Where(o => o.Services.Contains(id))
-                .Select(static o => $"{o.Name} {string.Concat(o.Remarks)}"));
+            all.Networks.Concat(all.Secrets)
+                .Concat(all.Configs)
+                .Concat(all.Volumes)
+                .Where(o => o.Services.Contains(id))
+                .Select(static o => $"{o.Name} {string.Concat(o.Remarks)}")
+        );
         Assert.Empty(Assert.Single(all.Secrets, static s => s.Name == "key.v2").Services);
         Assert.DoesNotMatch($"hidden|{data.ToBase64()}", result.Body);
     }
@@ -188,13 +230,21 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Service_WithPorts_SaysWhereItSeesTheAddressesOfClients()
     {
-        string id = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("published", 0).Image("web:1")
-            .Publish(8080, 80, new PublishOptions { KeepsAddress = false }).PublishOnHost(8443, 443))).Id;
+        string id = (
+            await cluster.Client.Services.CreateAsync(
+                ServiceBuilder
+                    .Replicated("published", 0)
+                    .Image("web:1")
+                    .Publish(8080, 80, new PublishOptions { KeepsAddress = false })
+                    .PublishOnHost(8443, 443)
+            )
+        ).Id;
         await cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
 
         Assert.Equal(
             ["8080: translated, because keep-address=false is set", "8443: the tasks see the addresses of the clients"],
-            (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal));
+            (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]

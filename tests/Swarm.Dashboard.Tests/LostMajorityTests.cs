@@ -32,7 +32,8 @@ public sealed class LostMajorityTests
                 services.AddSwarmDashboardLogin(links);
                 services.AddDataProtection().UseEphemeralDataProtectionProvider();
             },
-            static web => web.MapSwarmDashboard());
+            static web => web.MapSwarmDashboard()
+        );
         await cluster.KillAsync(cluster.Nodes[1]);
         await cluster.KillAsync(cluster.Nodes[2]);
 
@@ -61,7 +62,11 @@ public sealed class LostMajorityTests
         }
 
         ApiResult change = await app.SendAsync(
-            HttpMethod.Post, "api/actions/preview", $$"""{"kind":"scale","id":"{{service}}","replicas":2}""", session);
+            HttpMethod.Post,
+            "api/actions/preview",
+            $$"""{"kind":"scale","id":"{{service}}","replicas":2}""",
+            session
+        );
         Assert.Equal(503, change.Status);
     }
 }

@@ -33,7 +33,9 @@ public sealed class ActionTests(LargeCluster cluster)
     [Fact]
     public async Task Change_AfterTheServiceChanged_ShowsTheNewEffectsFirst()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("contested", 1).Image("shop/contested:1"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(
+            ServiceBuilder.Replicated("contested", 1).Image("shop/contested:1")
+        );
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.ClickAsync(".actions button", "Scale");
         await tab.FillAsync("dialog input", "3");

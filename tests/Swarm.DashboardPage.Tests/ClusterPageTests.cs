@@ -31,10 +31,14 @@ public sealed class ClusterPageTests(LargeCluster cluster)
                 document.documentElement.scrollWidth - document.documentElement.clientWidth,
               ];
             }
-            """);
+            """
+        );
         Assert.True(sizes[0] >= 7, $"a square has {sizes[0]} pixels");
         Assert.True(sizes[1] == 0, $"{sizes[1]} names are cut off");
-        Assert.True(sizes[2] < 0.8, $"the picture needs {sizes[2]:0.0} of the height of the window, so the user cannot see all nodes at once");
+        Assert.True(
+            sizes[2] < 0.8,
+            $"the picture needs {sizes[2]:0.0} of the height of the window, so the user cannot see all nodes at once"
+        );
         Assert.True(sizes[3] == 0, $"the page is {sizes[3]} pixels too wide");
         Assert.Empty(tab.Errors);
     }
@@ -70,9 +74,13 @@ public sealed class ClusterPageTests(LargeCluster cluster)
         await tab.SeeAsync(".selection", "shop_queue: 12 of 12 tasks are running");
         await tab.WaitAsync(
             "only the tasks of the service are clear",
-            "[...document.querySelectorAll('.cell')].filter(cell => getComputedStyle(cell).opacity === '1').length === 12");
+            "[...document.querySelectorAll('.cell')].filter(cell => getComputedStyle(cell).opacity === '1').length === 12"
+        );
         await tab.ClickAsync(".selection button", "Show all tasks");
-        await tab.WaitAsync("all tasks are clear", "[...document.querySelectorAll('.cell')].every(cell => getComputedStyle(cell).opacity === '1')");
+        await tab.WaitAsync(
+            "all tasks are clear",
+            "[...document.querySelectorAll('.cell')].every(cell => getComputedStyle(cell).opacity === '1')"
+        );
     }
 
     [Fact]

@@ -15,7 +15,10 @@ public sealed class DailyWorkTests(SmallCluster cluster)
 
         await tab.WaitAsync("each chart has a gap", "document.querySelectorAll('.load polyline').length === 4");
         await tab.SeeAsync(".load figcaption", "of 48 now");
-        foreach (string text in (string[])["root of the cluster", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"])
+        foreach (
+            string text in (string[])
+                ["root of the cluster", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"]
+        )
         {
             await tab.SeeAsync(".overview li", text);
         }
@@ -40,8 +43,11 @@ public sealed class DailyWorkTests(SmallCluster cluster)
         await using Tab tab = await cluster.OpenAsync("/stacks", Screens.Phone, isDark: true);
         (string Selector, string Link, string Text)[] steps =
         [
-            ("td a", "shop", "shop_data"), (".tabs a", "More", "shop_admin"), (".subtabs a", "Secrets", "shop_api and shop_database"),
-            (".subtabs a", "Volumes", "reports_files"), (".subtabs a", "Changes", "memory limit"),
+            ("td a", "shop", "shop_data"),
+            (".tabs a", "More", "shop_admin"),
+            (".subtabs a", "Secrets", "shop_api and shop_database"),
+            (".subtabs a", "Volumes", "reports_files"),
+            (".subtabs a", "Changes", "memory limit"),
         ];
         foreach ((string selector, string link, string text) in steps)
         {

@@ -31,7 +31,8 @@ public sealed class ModuleSite : IAsyncLifetime
         _site.MapGet("/", static () => Results.Content("<!doctype html><script type=module src=/tests/run.js></script>", "text/html"));
         _site.MapGet("/tests/{file}", static (string file) => Script(File.OpenRead(Path.Combine(Folder, Path.GetFileName(file)))));
         _site.MapGet("/page/{**file}", static (string file) =>
-            Script(typeof(SwarmDashboardOptions).Assembly.GetManifestResourceStream("page/" + file)));
+            Script(typeof(SwarmDashboardOptions).Assembly.GetManifestResourceStream("page/" + file))
+        );
         await _site.StartAsync();
     }
 

@@ -8,7 +8,12 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class ModuleTests(ModuleSite site) : IClassFixture<ModuleSite>
 {
     public static TheoryData<string> Modules =>
-        [.. Directory.GetFiles(ModuleSite.Folder, "*.test.js").Select(static f => Path.GetFileNameWithoutExtension(f)).Order(StringComparer.Ordinal)];
+        [
+            .. Directory
+                .GetFiles(ModuleSite.Folder, "*.test.js")
+                .Select(static f => Path.GetFileNameWithoutExtension(f))
+                .Order(StringComparer.Ordinal),
+        ];
 
     [Theory]
     [MemberData(nameof(Modules))]
@@ -19,12 +24,17 @@ public sealed class ModuleTests(ModuleSite site) : IClassFixture<ModuleSite>
         await Eventually.TrueAsync(
             $"the tests of {module} have ended",
             async () => (results = await tab.RunAsync<string>("() => JSON.stringify(window.results ?? [])")) != "[]",
-            () => Task.FromResult(string.Join('\n', tab.Errors)));
+            () => Task.FromResult(string.Join('\n', tab.Errors))
+        );
 
         using JsonDocument document = JsonDocument.Parse(results);
-        string[] failed = [.. document.RootElement.EnumerateArray()
-            .Where(static test => test.GetProperty("error").GetString() != "")
-            .Select(static test => $"{test.GetProperty("title")}: {test.GetProperty("error")}")];
+        string[] failed =
+        [
+            .. document
+                .RootElement.EnumerateArray()
+                .Where(static test => test.GetProperty("error").GetString() != "")
+                .Select(static test => $"{test.GetProperty("title")}: {test.GetProperty("error")}"),
+        ];
         Assert.True(failed.Length == 0, string.Join('\n', failed));
     }
 }

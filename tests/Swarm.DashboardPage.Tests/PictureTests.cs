@@ -52,11 +52,13 @@ public sealed class PictureTests(LargeCluster cluster)
         ServiceHandle api = await cluster.Client.Services.UpdateAsync(
             page[(page.LastIndexOf('/') + 1)..],
             static spec => spec.Task.Container.Image = "shop/api:4.3",
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.WaitAsync(
             "a quarter of the tasks is updated",
-            "Number(document.querySelector('[aria-label=Progress]')?.textContent.match(/(\\d+) of 240 tasks have the new settings/)?.[1]) >= 60");
+            "Number(document.querySelector('[aria-label=Progress]')?.textContent.match(/(\\d+) of 240 tasks have the new settings/)?.[1]) >= 60"
+        );
         await SaveAsync(tab, "update");
         await api.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
     }

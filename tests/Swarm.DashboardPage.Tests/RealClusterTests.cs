@@ -11,8 +11,9 @@ public sealed class RealClusterTests
     {
         string[] processes = ["--executor", "process", "--process-user", Environment.UserName];
         string address = $"127.0.0.1:{TestCluster.FreePort()}";
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            workers: 1, node => node == "node-1" ? [.. processes, "--dashboard", address] : processes);
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, node =>
+            node == "node-1" ? [.. processes, "--dashboard", address] : processes
+        );
         await using var browser = new Chromium();
         (await cluster.CreateSleeperAsync("web", 1, "--constraint", "node.hostname==node-2")).Succeeded();
         string link = (await cluster.CtlAsync("dashboard", "login")).Succeeded().Output.Trim();

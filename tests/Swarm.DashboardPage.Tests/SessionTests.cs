@@ -17,8 +17,7 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite>
 {
     // Everything that a page can send to another port of its machine. Each attack that succeeds adds its name to the result.
-    private const string Attacks =
-        """
+    private const string Attacks = """
         async (dashboard, task, node) => {
           const port = new URL(dashboard).port;
           const succeeded = [];
@@ -67,15 +66,15 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         var received = new ConcurrentQueue<(string Name, string Value)>();
         var address = new Uri($"http://127.0.0.1:{TestPorts.Take()}/");
         await site.StartAsync(address, static _ => { }, app => app.MapGet("/", (HttpContext http) =>
-        {
-            foreach ((string name, Microsoft.Extensions.Primitives.StringValues value) in http.Request.Headers)
-            {
-                received.Enqueue((name, value.ToString()));
-            }
+                {
+                    foreach ((string name, Microsoft.Extensions.Primitives.StringValues value) in http.Request.Headers)
+                    {
+                        received.Enqueue((name, value.ToString()));
+                    }
 
-            http.Response.Cookies.Append($"swarm-dashboard-{site.Address.Port}", "x");
-            return Results.Content("<!doctype html><title>A service</title><h1>A service</h1>", "text/html");
-        }));
+                    http.Response.Cookies.Append($"swarm-dashboard-{site.Address.Port}", "x");
+                    return Results.Content("<!doctype html><title>A service</title><h1>A service</h1>", "text/html");
+                }));
         await using Tab dashboard = await OpenAsync(site.Links.Create(isReadOnly: false).Address);
         await using Tab service = await Tab.OpenAsync(site.Browser, address.AbsoluteUri);
         await service.SeeAsync("h1", "A service");
@@ -109,19 +108,28 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
     {
         var proxy = new Uri($"http://127.0.0.1:{TestPorts.Take()}/ops/swarm/");
         var addresses = new ConcurrentQueue<string>();
-        await site.StartAsync(proxy, static services => services.AddHttpForwarder(), app =>
-        {
-            app.Use((http, next) =>
+        await site.StartAsync(
+            proxy,
+            static services => services.AddHttpForwarder(),
+            app =>
             {
-                addresses.Enqueue($"{http.Request.Path}{http.Request.QueryString} {http.Request.Headers.Referer}");
-                return next(http);
-            });
-            app.MapForwarder("/ops/swarm/{**rest}", site.Address.AbsoluteUri, new ForwarderRequestConfig(), static transforms =>
-                transforms.AddPathRemovePrefix("/ops/swarm").AddOriginalHost());
-        });
+                app.Use(
+                    (http, next) =>
+                    {
+                        addresses.Enqueue($"{http.Request.Path}{http.Request.QueryString} {http.Request.Headers.Referer}");
+                        return next(http);
+                    }
+                );
+                app.MapForwarder("/ops/swarm/{**rest}", site.Address.AbsoluteUri, new ForwarderRequestConfig(), static transforms =>
+                    transforms.AddPathRemovePrefix("/ops/swarm").AddOriginalHost()
+                );
+            }
+        );
         var link = new Uri(proxy, "login" + site.Links.Create(isReadOnly: false).Address.Fragment);
         await using Tab first = await OpenAsync(link);
-        string session = await first.RunAsync<string>("() => Object.entries(localStorage).find(([key]) => key.startsWith('swarm-session'))[1]");
+        string session = await first.RunAsync<string>(
+            "() => Object.entries(localStorage).find(([key]) => key.startsWith('swarm-session'))[1]"
+        );
         await first.RunAsync<object>("() => location.reload()");
         await first.SeeAsync("button", "Sign out");
 

@@ -36,7 +36,9 @@ public sealed class SignedInSite : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 0, Executors = static _ => [new SimulatedContainers()] });
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 0, Executors = static _ => [new SimulatedContainers()] }
+        );
         ServiceHandle web = await Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 1).Image("nginx:1.29"));
         await web.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
         TaskId = (await Client.Tasks.ListAsync()).Single(static t => t.Status.State == Api.TaskState.Running).Id;
@@ -45,7 +47,8 @@ public sealed class SignedInSite : IAsyncLifetime
         await StartAsync(
             Address,
             services => services.AddSingleton(Client).AddSwarmDashboardLogin(Links),
-            static app => app.MapSwarmDashboard(""));
+            static app => app.MapSwarmDashboard("")
+        );
     }
 
     public async ValueTask DisposeAsync()

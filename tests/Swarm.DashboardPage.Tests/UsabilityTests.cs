@@ -11,7 +11,17 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class UsabilityTests(LargeCluster cluster)
 {
     private static readonly string[] Parts =
-        ["/", "/services", "/nodes", "service forecast", "service shop_cart", "service shop_cart/history", "service shop_cart/logs", "node", "task"];
+    [
+        "/",
+        "/services",
+        "/nodes",
+        "service forecast",
+        "service shop_cart",
+        "service shop_cart/history",
+        "service shop_cart/logs",
+        "node",
+        "task",
+    ];
 
     public static TheoryData<string, bool> PartsAndColours
     {
@@ -52,7 +62,9 @@ public sealed class UsabilityTests(LargeCluster cluster)
         // The browser zooms out if something is too wide.
         Assert.Equal(Screens.Phone.Width, await tab.RunAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
         Assert.Equal(
-            Screens.Phone.Height, await tab.RunAsync<int>("() => Math.round(document.querySelector('nav.tabs').getBoundingClientRect().bottom)"));
+            Screens.Phone.Height,
+            await tab.RunAsync<int>("() => Math.round(document.querySelector('nav.tabs').getBoundingClientRect().bottom)")
+        );
         Assert.Empty(tab.Errors);
     }
 
@@ -84,7 +96,8 @@ public sealed class UsabilityTests(LargeCluster cluster)
                 Service service = await cluster.Client.Services.ResolveAsync("shop_cart", TestContext.Current.CancellationToken);
                 IReadOnlyList<ClusterTask> tasks = await cluster.Client.Tasks.ListAsync(
                     new ListTasksRequest.Types.Filters { ServiceIds = { service.Id }, DesiredStates = { TaskState.Running } },
-                    TestContext.Current.CancellationToken);
+                    TestContext.Current.CancellationToken
+                );
                 return $"/tasks/{tasks[0].Id}";
             default:
                 return part;

@@ -109,8 +109,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         IEnumerable<ClusterTask> Tasks(StoreView state) => state.All<ClusterTask>().Where(t => t.ServiceAnnotations?.Name == service);
         try
         {
-            await _cluster.WaitUntilAsync(
-                what, state => (found = Tasks(state).FirstOrDefault(desired)) is not null, TestLimits.Hang);
+            await _cluster.WaitUntilAsync(what, state => (found = Tasks(state).FirstOrDefault(desired)) is not null, TestLimits.Hang);
         }
         catch (TimeoutException)
         {
@@ -129,8 +128,9 @@ public sealed class BadInputCluster : IAsyncLifetime
     internal async Task<string> FailsAsync(string service, TaskState state, params string[] words)
     {
         ClusterTask task = await UntilTaskAsync(service, $"a task of {service} fails", static t => t.Status.Err.Length > 0);
-        string listed = (await Ctl.SucceedAsync("task", "ls", "--all")).Split('\n').Single(
-            line => line.StartsWith(task.Id, StringComparison.Ordinal));
+        string listed = (await Ctl.SucceedAsync("task", "ls", "--all"))
+            .Split('\n')
+            .Single(line => line.StartsWith(task.Id, StringComparison.Ordinal));
         string inspected = await Ctl.SucceedAsync("task", "inspect", task.Id);
         string whole = await Ctl.SucceedAsync("service", "inspect", service);
         await Ctl.SucceedAsync("service", "rm", service);
@@ -172,16 +172,27 @@ public sealed class BadInputCluster : IAsyncLifetime
 
     private DockerExecutor[] MakeExecutor(string node)
     {
-        var executor = new DockerExecutor(new DockerExecutorOptions
-        {
-            Endpoint = node switch
+        var executor = new DockerExecutor(
+            new DockerExecutorOptions
             {
-                Remote => new Uri($"tcp://{_tcp.LocalEndpoint}"), TooOld => new Uri(_tooOld.Urls.Single()), _ => Engine.Endpoint,
-            },
-            ApiVersion = node switch { Oldest => "1.24", Middle => "1.39", Remote => "1.41", Rejected => "1.99", _ => null },
-            CallTimeout = TestLimits.Hang,
-            PullStallTimeout = node == Impatient ? TimeSpan.FromMilliseconds(500) : new DockerExecutorOptions().PullStallTimeout,
-        });
+                Endpoint = node switch
+                {
+                    Remote => new Uri($"tcp://{_tcp.LocalEndpoint}"),
+                    TooOld => new Uri(_tooOld.Urls.Single()),
+                    _ => Engine.Endpoint,
+                },
+                ApiVersion = node switch
+                {
+                    Oldest => "1.24",
+                    Middle => "1.39",
+                    Remote => "1.41",
+                    Rejected => "1.99",
+                    _ => null,
+                },
+                CallTimeout = TestLimits.Hang,
+                PullStallTimeout = node == Impatient ? TimeSpan.FromMilliseconds(500) : new DockerExecutorOptions().PullStallTimeout,
+            }
+        );
         _executors.Add(executor);
         return [executor];
     }
@@ -193,8 +204,9 @@ public sealed class BadInputCluster : IAsyncLifetime
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         WebApplication engine = builder.Build();
-        engine.MapGet(
-            "/version", static () => Results.Text("""{"Version":"1.11.2","ApiVersion":"1.23","Os":"linux"}""", "application/json"));
+        engine.MapGet("/version", static () =>
+            Results.Text("""{"Version":"1.11.2","ApiVersion":"1.23","Os":"linux"}""", "application/json")
+        );
         await engine.StartAsync(Cancel);
         return engine;
     }

@@ -78,8 +78,10 @@ internal sealed partial class BadInputRegistry : IAsyncDisposable
         string path = http.Request.Path.Value ?? "";
         if (_servesAllNames)
         {
-            path = NameAndTag().Replace(path, static match =>
-                "/v2/app/" + (match.Groups["digest"] is { Success: true, Value: var digest } ? digest : "manifests/1"));
+            path = NameAndTag()
+                .Replace(path, static match =>
+                    "/v2/app/" + (match.Groups["digest"] is { Success: true, Value: var digest } ? digest : "manifests/1")
+                );
         }
 
         if (_locked && http.Request.Headers.Authorization != $"Basic {basic}")
@@ -109,8 +111,10 @@ internal sealed partial class BadInputRegistry : IAsyncDisposable
             http.Response.Headers["Docker-Content-Digest"] = Digest(_manifest);
             await SendAsync(http, ManifestType, _manifest);
         }
-        else if (path.StartsWith("/v2/app/blobs/", StringComparison.Ordinal) && _blobs.TryGetValue(
-            path["/v2/app/blobs/".Length..], out byte[]? blob))
+        else if (
+            path.StartsWith("/v2/app/blobs/", StringComparison.Ordinal)
+            && _blobs.TryGetValue(path["/v2/app/blobs/".Length..], out byte[]? blob)
+        )
         {
             await SendAsync(http, "application/octet-stream", blob);
         }
@@ -150,10 +154,13 @@ internal sealed partial class BadInputRegistry : IAsyncDisposable
         using (var writer = new TarWriter(tar, TarEntryFormat.Ustar, leaveOpen: true))
         {
             writer.WriteEntry("/bin/busybox", "bin/busybox");
-            writer.WriteEntry(new UstarTarEntry(TarEntryType.SymbolicLink, "bin/sleep")
-            {
-                LinkName = "busybox", ModificationTime = DateTimeOffset.UnixEpoch,
-            });
+            writer.WriteEntry(
+                new UstarTarEntry(TarEntryType.SymbolicLink, "bin/sleep")
+                {
+                    LinkName = "busybox",
+                    ModificationTime = DateTimeOffset.UnixEpoch,
+                }
+            );
         }
 
         byte[] layer = tar.ToArray();
@@ -189,7 +196,12 @@ internal sealed partial class BadInputRegistry : IAsyncDisposable
     private JsonObject Descriptor(string type, byte[] blob)
     {
         _blobs[Digest(blob)] = blob;
-        return new JsonObject { ["mediaType"] = type, ["size"] = blob.Length, ["digest"] = Digest(blob) };
+        return new JsonObject
+        {
+            ["mediaType"] = type,
+            ["size"] = blob.Length,
+            ["digest"] = Digest(blob),
+        };
     }
 
     private static string Digest(byte[] data) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(data));

@@ -20,7 +20,13 @@ public sealed partial class BadInputTests
     public async Task Task_PublishesAPortOfItsOwnAndOneThatTheEngineChooses_BothAnswerAndAreShown()
     {
         await CreatePublishingAsync(
-            "web", "name=own;target=80;published=8081;mode=host", "--ports", "name=any;target=80;mode=host", "--args", "web");
+            "web",
+            "name=own;target=80;published=8081;mode=host",
+            "--ports",
+            "name=any;target=80;mode=host",
+            "--args",
+            "web"
+        );
         ClusterTask task = await on.UntilRunsAsync("web");
 
         PortConfig[] told = [.. task.Status.PortStatus.Ports.OrderBy(static p => p.Name, StringComparer.Ordinal)];
@@ -30,8 +36,16 @@ public sealed partial class BadInputTests
         foreach (PortConfig port in told)
         {
             CommandResult page = await on.Engine.InNetworkAsync(
-                Cancel, "curl", "-s", "--retry", $"{TestLimits.HangSeconds}", "--retry-connrefused", "--retry-delay", "1",
-                $"http://127.0.0.1:{port.PublishedPort}/");
+                Cancel,
+                "curl",
+                "-s",
+                "--retry",
+                $"{TestLimits.HangSeconds}",
+                "--retry-connrefused",
+                "--retry-delay",
+                "1",
+                $"http://127.0.0.1:{port.PublishedPort}/"
+            );
             Assert.Equal($"container {task.Status.Container.ContainerId[..12]}\n", page.Output);
         }
 
@@ -41,7 +55,18 @@ public sealed partial class BadInputTests
         await on.Ctl.SucceedAsync("service", "rm", "web");
     }
 
-    private Task CreatePublishingAsync(string name, string port, params string[] more) => on.Ctl.SucceedAsync(
-        ["service", "create", "--name", name, "--image", PrivateEngine.Image, "--constraint", $"node.hostname=={BadInputCluster.Present}",
-            "--ports", port, .. more]);
+    private Task CreatePublishingAsync(string name, string port, params string[] more) =>
+        on.Ctl.SucceedAsync([
+            "service",
+            "create",
+            "--name",
+            name,
+            "--image",
+            PrivateEngine.Image,
+            "--constraint",
+            $"node.hostname=={BadInputCluster.Present}",
+            "--ports",
+            port,
+            .. more,
+        ]);
 }

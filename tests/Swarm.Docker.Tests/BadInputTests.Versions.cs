@@ -21,8 +21,15 @@ public sealed partial class BadInputTests
         ["make-source"] = static c => c.Mounts.Add(Bind(new() { Createmountpoint = true })),
         ["start-interval"] = static c => c.Healthcheck = new HealthConfig { Test = { "CMD", "true" }, StartInterval = Seconds(1) },
         ["volume-path"] = static c => c.Mounts.Add(Volume(new() { Subpath = "inner" })),
-        ["memory-options"] = static c => c.Mounts.Add(
-            new Api.Mount { Type = MountType.Tmpfs, Target = "/data", TmpfsOptions = new() { Options = "[[\"noexec\"]]" } }),
+        ["memory-options"] = static c =>
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Tmpfs,
+                    Target = "/data",
+                    TmpfsOptions = new() { Options = "[[\"noexec\"]]" },
+                }
+            ),
     };
 
     [Theory]
@@ -66,8 +73,7 @@ public sealed partial class BadInputTests
         string shared = Path.Combine(on.Engine.Root, "shared");
         Directory.CreateDirectory(shared);
         File.WriteAllText(Path.Combine(shared, "file"), "from the host");
-        const string Check =
-            """
+        const string Check = """
             set -e
             [ "$(cat /bind/file)" = "from the host" ]; ! touch /bind/new 2>/dev/null; touch /volume/new
             grep -q ' /memory tmpfs .*size=1024k' /proc/mounts
@@ -81,13 +87,43 @@ public sealed partial class BadInputTests
             c.Env.Add("WORD=value");
             c.Dir = "/tmp";
             c.Hostname = "old-host";
-            c.Mounts.Add(new Api.Mount { Type = MountType.Bind, Source = shared, Target = "/bind", Readonly = true });
-            c.Mounts.Add(new Api.Mount { Type = MountType.Volume, Source = "old-volume", Target = "/volume" });
-            c.Mounts.Add(new Api.Mount { Type = MountType.Tmpfs, Target = "/memory", TmpfsOptions = new() { SizeBytes = 1 << 20 } });
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Bind,
+                    Source = shared,
+                    Target = "/bind",
+                    Readonly = true,
+                }
+            );
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Volume,
+                    Source = "old-volume",
+                    Target = "/volume",
+                }
+            );
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Tmpfs,
+                    Target = "/memory",
+                    TmpfsOptions = new() { SizeBytes = 1 << 20 },
+                }
+            );
             c.Secrets.Add(SecretIn(secret));
-            c.Healthcheck = new HealthConfig { Test = { "CMD", "test", "-e", "/volume/new" }, Interval = Seconds(1), Retries = 1000 };
+            c.Healthcheck = new HealthConfig
+            {
+                Test = { "CMD", "test", "-e", "/volume/new" },
+                Interval = Seconds(1),
+                Retries = 1000,
+            };
         });
-        spec.Task.Resources = new() { Limits = new() { MemoryBytes = 64 << 20, NanoCpus = 500_000_000 } };
+        spec.Task.Resources = new()
+        {
+            Limits = new() { MemoryBytes = 64 << 20, NanoCpus = 500_000_000 },
+        };
         spec.Task.LogDriver = new Api.Driver { Options = { ["max-size"] = "1m" } };
         await on.Client.Services.CreateAsync(spec, Cancel);
 
@@ -97,7 +133,9 @@ public sealed partial class BadInputTests
         Assert.True(container.State!.Running);
         Assert.Equal("healthy", container.State.Health?.Status);
         Assert.Equal(
-            (64L << 20, 100_000, 50_000), (container.HostConfig!.Memory, container.HostConfig.CPUPeriod, container.HostConfig.CPUQuota));
+            (64L << 20, 100_000, 50_000),
+            (container.HostConfig!.Memory, container.HostConfig.CPUPeriod, container.HostConfig.CPUQuota)
+        );
         Assert.Equal(("json-file", "1m"), (container.HostConfig.LogConfig!.Type, container.HostConfig.LogConfig.Config!["max-size"]));
         await on.Ctl.SucceedAsync("service", "rm", "oldest");
     }
@@ -108,7 +146,9 @@ public sealed partial class BadInputTests
         Secret secret = await on.Client.Secrets.CreateAsync(SecretOf("far-secret", "very secret"), Cancel);
         await on.Client.Services.CreateAsync(BadInputCluster.Spec("far", BadInputCluster.Remote), Cancel);
         await on.Client.Services.CreateAsync(
-            BadInputCluster.Spec("far-secret", BadInputCluster.Remote, c => c.Secrets.Add(SecretIn(secret))), Cancel);
+            BadInputCluster.Spec("far-secret", BadInputCluster.Remote, c => c.Secrets.Add(SecretIn(secret))),
+            Cancel
+        );
 
         string reason = await on.FailsAsync("far-secret", TaskState.Rejected, "secret far-secret", "another host");
         Assert.DoesNotContain("very secret", reason, StringComparison.Ordinal);
@@ -117,19 +157,43 @@ public sealed partial class BadInputTests
     }
 
     private static SecretSpec SecretOf(string name, string text) =>
-        new() { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(text) };
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Data = ByteString.CopyFromUtf8(text),
+        };
 
-    private static SecretReference SecretIn(Secret secret) => new()
-    {
-        SecretId = secret.Id, SecretName = secret.Spec.Annotations.Name,
-        File = new FileTarget { Name = secret.Spec.Annotations.Name, Uid = "0", Gid = "0", Mode = 0x124 },
-    };
+    private static SecretReference SecretIn(Secret secret) =>
+        new()
+        {
+            SecretId = secret.Id,
+            SecretName = secret.Spec.Annotations.Name,
+            File = new FileTarget
+            {
+                Name = secret.Spec.Annotations.Name,
+                Uid = "0",
+                Gid = "0",
+                Mode = 0x124,
+            },
+        };
 
     private static Duration Seconds(int count) => Duration.FromTimeSpan(TimeSpan.FromSeconds(count));
 
     private static Api.Mount Volume(Api.Mount.Types.VolumeOptions options) =>
-        new() { Type = MountType.Volume, Source = "some", Target = "/data", VolumeOptions = options };
+        new()
+        {
+            Type = MountType.Volume,
+            Source = "some",
+            Target = "/data",
+            VolumeOptions = options,
+        };
 
     private static Api.Mount Bind(Api.Mount.Types.BindOptions options) =>
-        new() { Type = MountType.Bind, Source = "/tmp", Target = "/data", BindOptions = options };
+        new()
+        {
+            Type = MountType.Bind,
+            Source = "/tmp",
+            Target = "/data",
+            BindOptions = options,
+        };
 }

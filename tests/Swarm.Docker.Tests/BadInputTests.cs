@@ -4,9 +4,9 @@ using System.Text;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
-using MountType = Swarm.Api.Mount.Types.Type;
 using ContainerInspectResponse = Docker.DotNet.Models.ContainerInspectResponse;
 using ImageTagParameters = Docker.DotNet.Models.ImageTagParameters;
+using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Docker.Tests;
 
@@ -15,28 +15,49 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    public static TheoryData<string, TaskState, string[], string[]> Wrong => new()
-    {
-        { "registry-absent", TaskState.Rejected, ["--image", "127.0.0.1:5004/app:1"], ["127.0.0.1:5004/app:1", "connection refused"] },
-        { "registry-unreachable", TaskState.Rejected, ["--image", "no-such-image:7"], ["image no-such-image:7 does not exist on this node", "registry"] },
-        { "image-unknown", TaskState.Rejected, ["--image", "127.0.0.1:5001/nothing:1"], ["127.0.0.1:5001/nothing:1", "not found"] },
-        { "image-denied", TaskState.Rejected, ["--image", "127.0.0.1:5001/denied/app:1"], ["127.0.0.1:5001/denied/app:1", "denied"] },
-        { "image-broken", TaskState.Rejected, ["--image", "127.0.0.1:5001/broken/app:1"], ["127.0.0.1:5001/broken/app:1", "cannot be pulled"] },
-        { "digest-unknown", TaskState.Rejected, ["--image", "127.0.0.1:5001/app@sha256:" + Zeros], ["127.0.0.1:5001/app@sha256:000", "not found"] },
-        { "no-credentials", TaskState.Rejected, ["--image", "127.0.0.1:5002/app:2"], ["127.0.0.1:5002/app:2", "no basic auth credentials"] },
-        { "bind-missing", TaskState.Rejected, ["--bind", "/no/such/place:/data"], ["/no/such/place", "does not exist"] },
-        { "bind-relative", TaskState.Rejected, ["--bind", "here:/data"], ["/data", "absolute", "'here'"] },
-        { "volume-name", TaskState.Rejected, ["--volume", "in valid:/data"], ["in valid"] },
-        { "memory-small", TaskState.Rejected, ["--memory-limit", "5m"], ["emory limit", "6MB"] },
-        { "cpu-large", TaskState.Rejected, ["--cpu-limit", "1000"], ["CPUs"] },
-        { "log-driver", TaskState.Pending, ["--log-driver", "nowhere"], ["log driver", "nowhere"] },
-        { "log-option", TaskState.Rejected, ["--log-driver", "json-file", "--log-opt", "colour=red"], ["colour"] },
-        { "command", TaskState.Failed, ["--command", "no-such-program"], ["no-such-program", "not found"] },
-        { "directory-as-command", TaskState.Failed, ["--command", "/etc"], ["/etc", "permission denied"] },
-        { "user", TaskState.Failed, ["--user", "nosuchuser"], ["nosuchuser"] },
-        { "capability", TaskState.Rejected, ["--add-capability", "CAP_FLY"], ["CAP_FLY"] },
-        { "ulimit", TaskState.Failed, ["--ulimit", "nofile=10:5"], ["rlimit", "invalid argument"] },
-    };
+    public static TheoryData<string, TaskState, string[], string[]> Wrong =>
+        new()
+        {
+            { "registry-absent", TaskState.Rejected, ["--image", "127.0.0.1:5004/app:1"], ["127.0.0.1:5004/app:1", "connection refused"] },
+            {
+                "registry-unreachable",
+                TaskState.Rejected,
+                ["--image", "no-such-image:7"],
+                ["image no-such-image:7 does not exist on this node", "registry"]
+            },
+            { "image-unknown", TaskState.Rejected, ["--image", "127.0.0.1:5001/nothing:1"], ["127.0.0.1:5001/nothing:1", "not found"] },
+            { "image-denied", TaskState.Rejected, ["--image", "127.0.0.1:5001/denied/app:1"], ["127.0.0.1:5001/denied/app:1", "denied"] },
+            {
+                "image-broken",
+                TaskState.Rejected,
+                ["--image", "127.0.0.1:5001/broken/app:1"],
+                ["127.0.0.1:5001/broken/app:1", "cannot be pulled"]
+            },
+            {
+                "digest-unknown",
+                TaskState.Rejected,
+                ["--image", "127.0.0.1:5001/app@sha256:" + Zeros],
+                ["127.0.0.1:5001/app@sha256:000", "not found"]
+            },
+            {
+                "no-credentials",
+                TaskState.Rejected,
+                ["--image", "127.0.0.1:5002/app:2"],
+                ["127.0.0.1:5002/app:2", "no basic auth credentials"]
+            },
+            { "bind-missing", TaskState.Rejected, ["--bind", "/no/such/place:/data"], ["/no/such/place", "does not exist"] },
+            { "bind-relative", TaskState.Rejected, ["--bind", "here:/data"], ["/data", "absolute", "'here'"] },
+            { "volume-name", TaskState.Rejected, ["--volume", "in valid:/data"], ["in valid"] },
+            { "memory-small", TaskState.Rejected, ["--memory-limit", "5m"], ["emory limit", "6MB"] },
+            { "cpu-large", TaskState.Rejected, ["--cpu-limit", "1000"], ["CPUs"] },
+            { "log-driver", TaskState.Pending, ["--log-driver", "nowhere"], ["log driver", "nowhere"] },
+            { "log-option", TaskState.Rejected, ["--log-driver", "json-file", "--log-opt", "colour=red"], ["colour"] },
+            { "command", TaskState.Failed, ["--command", "no-such-program"], ["no-such-program", "not found"] },
+            { "directory-as-command", TaskState.Failed, ["--command", "/etc"], ["/etc", "permission denied"] },
+            { "user", TaskState.Failed, ["--user", "nosuchuser"], ["nosuchuser"] },
+            { "capability", TaskState.Rejected, ["--add-capability", "CAP_FLY"], ["CAP_FLY"] },
+            { "ulimit", TaskState.Failed, ["--ulimit", "nofile=10:5"], ["rlimit", "invalid argument"] },
+        };
 
     private static string Zeros { get; } = new('0', 64);
 
@@ -45,9 +66,18 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     public async Task Task_AsksForWhatCannotBeHad_ReasonIsShown(string name, TaskState state, string[] flags, string[] words)
     {
         string[] image = flags.Contains("--image") ? [] : ["--image", PrivateEngine.Image];
-        await on.Ctl.SucceedAsync(
-            ["service", "create", "--name", name, "--constraint", $"node.hostname=={BadInputCluster.Present}",
-                "--restart-condition", "none", .. image, .. flags]);
+        await on.Ctl.SucceedAsync([
+            "service",
+            "create",
+            "--name",
+            name,
+            "--constraint",
+            $"node.hostname=={BadInputCluster.Present}",
+            "--restart-condition",
+            "none",
+            .. image,
+            .. flags,
+        ]);
 
         await on.FailsAsync(name, state, words);
     }
@@ -71,7 +101,15 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     public async Task Service_LessMemoryThanAnyContainerNeeds_IsRejectedAtOnce()
     {
         (int exit, _, string error) = await on.Ctl.RunAsync(
-            "service", "create", "--name", "tiny", "--image", PrivateEngine.Image, "--memory-limit", "1m");
+            "service",
+            "create",
+            "--name",
+            "tiny",
+            "--image",
+            PrivateEngine.Image,
+            "--memory-limit",
+            "1m"
+        );
 
         Assert.NotEqual(0, exit);
         Assert.Contains("4 MiB", error, StringComparison.Ordinal);
@@ -118,9 +156,14 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     public async Task Task_RegistryHangsAndImageIsOnTheNode_Runs()
     {
         await on.Others.Images.TagImageAsync(
-            PrivateEngine.Image, new ImageTagParameters { RepositoryName = $"{BadInputCluster.Hanging}/here", Tag = "1" }, Cancel);
+            PrivateEngine.Image,
+            new ImageTagParameters { RepositoryName = $"{BadInputCluster.Hanging}/here", Tag = "1" },
+            Cancel
+        );
         await on.Client.Services.CreateAsync(
-            BadInputCluster.Spec("hangs-here", BadInputCluster.Impatient, c => c.Image = $"{BadInputCluster.Hanging}/here:1"), Cancel);
+            BadInputCluster.Spec("hangs-here", BadInputCluster.Impatient, c => c.Image = $"{BadInputCluster.Hanging}/here:1"),
+            Cancel
+        );
 
         await on.UntilRunsAsync("hangs-here");
 
@@ -131,7 +174,9 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     public async Task Task_RegistryHangsAndImageIsNowhere_ReasonIsShown()
     {
         await on.Client.Services.CreateAsync(
-            BadInputCluster.Spec("hangs-nowhere", BadInputCluster.Impatient, c => c.Image = $"{BadInputCluster.Hanging}/nowhere:1"), Cancel);
+            BadInputCluster.Spec("hangs-nowhere", BadInputCluster.Impatient, c => c.Image = $"{BadInputCluster.Hanging}/nowhere:1"),
+            Cancel
+        );
 
         await on.FailsAsync("hangs-nowhere", TaskState.Rejected, $"{BadInputCluster.Hanging}/nowhere:1", "no response");
     }
@@ -141,11 +186,15 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     {
         var mount = new Api.Mount
         {
-            Type = MountType.Volume, Source = "some", Target = "/data",
+            Type = MountType.Volume,
+            Source = "some",
+            Target = "/data",
             VolumeOptions = new() { DriverConfig = new Api.Driver { Name = "nosuchdriver" } },
         };
         await on.Client.Services.CreateAsync(
-            BadInputCluster.Spec("volume-driver", BadInputCluster.Present, c => c.Mounts.Add(mount)), Cancel);
+            BadInputCluster.Spec("volume-driver", BadInputCluster.Present, c => c.Mounts.Add(mount)),
+            Cancel
+        );
 
         await on.FailsAsync("volume-driver", TaskState.Pending, "no suitable node", "volume driver nosuchdriver");
     }
@@ -153,10 +202,27 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     [Fact]
     public async Task Task_VolumeCannotBeMounted_ReasonIsShown()
     {
-        var options = new Api.Driver { Name = "local", Options = { ["type"] = "nosuchfs", ["device"] = "/dev/nothing", ["o"] = "ro" } };
-        var mount = new Api.Mount { Type = MountType.Volume, Source = "bad", Target = "/data", VolumeOptions = new() { DriverConfig = options } };
+        var options = new Api.Driver
+        {
+            Name = "local",
+            Options =
+            {
+                ["type"] = "nosuchfs",
+                ["device"] = "/dev/nothing",
+                ["o"] = "ro",
+            },
+        };
+        var mount = new Api.Mount
+        {
+            Type = MountType.Volume,
+            Source = "bad",
+            Target = "/data",
+            VolumeOptions = new() { DriverConfig = options },
+        };
         await on.Client.Services.CreateAsync(
-            BadInputCluster.Spec("volume-mount", BadInputCluster.Present, c => c.Mounts.Add(mount)), Cancel);
+            BadInputCluster.Spec("volume-mount", BadInputCluster.Present, c => c.Mounts.Add(mount)),
+            Cancel
+        );
 
         await on.FailsAsync("volume-mount", TaskState.Failed, "bad", "mount");
     }
@@ -165,8 +231,17 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     public async Task Service_FailsAgainAndAgain_LastErrorIsShownWithoutAskingForAllTasks()
     {
         await on.Ctl.SucceedAsync(
-            "service", "create", "--name", "again", "--image", $"{BadInputCluster.Absent}/app:1", "--restart-delay", "200ms",
-            "--constraint", $"node.hostname=={BadInputCluster.Present}");
+            "service",
+            "create",
+            "--name",
+            "again",
+            "--image",
+            $"{BadInputCluster.Absent}/app:1",
+            "--restart-delay",
+            "200ms",
+            "--constraint",
+            $"node.hostname=={BadInputCluster.Present}"
+        );
         ClusterTask first = await on.UntilTaskAsync("again", "a task fails", static t => t.Status.Err.Length > 0);
         await on.UntilTaskAsync("again", "another fails", t => t.Id != first.Id && t.Status.Err.Length > 0);
 
@@ -176,8 +251,10 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
 
         Assert.Contains("connection refused", whole, StringComparison.Ordinal);
         Assert.Contains(
-            "connection refused", listed.Split('\n').Single(l => l.Contains(" again.1 ", StringComparison.Ordinal)),
-            StringComparison.Ordinal);
+            "connection refused",
+            listed.Split('\n').Single(l => l.Contains(" again.1 ", StringComparison.Ordinal)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -185,8 +262,17 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     {
         const int port = 5005;
         await on.Ctl.SucceedAsync(
-            "service", "create", "--name", "heals", "--image", $"127.0.0.1:{port}/app:1", "--restart-delay", "200ms",
-            "--constraint", $"node.hostname=={BadInputCluster.Present}");
+            "service",
+            "create",
+            "--name",
+            "heals",
+            "--image",
+            $"127.0.0.1:{port}/app:1",
+            "--restart-delay",
+            "200ms",
+            "--constraint",
+            $"node.hostname=={BadInputCluster.Present}"
+        );
         ClusterTask rejected = await on.UntilTaskAsync("heals", "a task is rejected", static t => t.Status.State == TaskState.Rejected);
 
         await using BadInputRegistry registry = await BadInputRegistry.StartAsync(on.Engine, port, locked: false);

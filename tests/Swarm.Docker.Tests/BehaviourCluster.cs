@@ -210,7 +210,8 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
         await Eventually.TrueAsync(
             what,
             async () => (view = await LookAsync(without)) is { Agrees: true } && condition(view),
-            state: () => Task.FromResult($"{view}\n{Outputs()}"));
+            state: () => Task.FromResult($"{view}\n{Outputs()}")
+        );
         return view;
     }
 
@@ -222,9 +223,11 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
         {
             if (!without.Contains(engine))
             {
-                containers.AddRange((await _clients[engine].Containers.ListContainersAsync(
-                    new Engines.ContainersListParameters { All = true }))
-                    .Select(c => (engine, c)));
+                containers.AddRange(
+                    (await _clients[engine].Containers.ListContainersAsync(new Engines.ContainersListParameters { All = true })).Select(c =>
+                        (engine, c)
+                    )
+                );
             }
         }
 
@@ -245,7 +248,8 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
         _clients[engine] = new DockerClientBuilder().WithEndpoint(_engines[engine].Endpoint).Build();
     }
 
-    private string[] ExecutorOf(string node) => ["--executor", "docker", "--engine-addr", _engines[_engineOfName[node]].Endpoint.OriginalString];
+    private string[] ExecutorOf(string node) =>
+        ["--executor", "docker", "--engine-addr", _engines[_engineOfName[node]].Endpoint.OriginalString];
 
     private void StartNode(int engine, string name)
     {
@@ -259,21 +263,23 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
 
     private Task UntilStatusAsync(int node, NodeStatus.Types.State state) => UntilStatusAsync(node, $"{state}", s => s == state);
 
-    private Task UntilStatusAsync(int node, string desired, Func<NodeStatus.Types.State, bool> isWanted) => Eventually.TrueAsync(
-        $"{_nodes[node].Name} is {desired}",
-        async () =>
-        {
-            Node? found = (await Client.Nodes.ListAsync()).SingleOrDefault(n => n.Description?.Hostname == _nodes[node].Name);
-            if (found is not null && isWanted(found.Status.State))
+    private Task UntilStatusAsync(int node, string desired, Func<NodeStatus.Types.State, bool> isWanted) =>
+        Eventually.TrueAsync(
+            $"{_nodes[node].Name} is {desired}",
+            async () =>
             {
-                _engineOfId[found.Id] = node;
-                return true;
-            }
+                Node? found = (await Client.Nodes.ListAsync()).SingleOrDefault(n => n.Description?.Hostname == _nodes[node].Name);
+                if (found is not null && isWanted(found.Status.State))
+                {
+                    _engineOfId[found.Id] = node;
+                    return true;
+                }
 
-            return false;
-        },
-        state: () => Task.FromResult(Outputs()));
+                return false;
+            },
+            state: () => Task.FromResult(Outputs())
+        );
 
-    private string Outputs() => string.Join(
-        '\n', _nodes.Select(n => $"--- {n.Name}\n{string.Join('\n', (n.Process?.Output ?? "").Split('\n').TakeLast(25))}"));
+    private string Outputs() =>
+        string.Join('\n', _nodes.Select(n => $"--- {n.Name}\n{string.Join('\n', (n.Process?.Output ?? "").Split('\n').TakeLast(25))}"));
 }

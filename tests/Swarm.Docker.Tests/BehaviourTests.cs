@@ -26,8 +26,9 @@ public sealed class BehaviourTests(BehaviourCluster cluster) : IAsyncLifetime
         Assert.Equal([1, 2, 3, 4, 5, 6, 7], seven.Running.Select(t => (int)t.Slot).Order());
 
         await cluster.ScaleAsync(service, 3);
-        BehaviourView three = await cluster.WaitUntilAsync(
-            "three run, and nothing else remains", v => v is { Running.Count: 3, Containers: 3 });
+        BehaviourView three = await cluster.WaitUntilAsync("three run, and nothing else remains", v =>
+            v is { Running.Count: 3, Containers: 3 }
+        );
         Assert.Subset(seven.Running.ToHashSet(), three.Running.ToHashSet());
         Assert.Equal([1, 1, 1], Enumerable.Range(0, 3).Select(e => three.On(e).Count));
     }
@@ -73,8 +74,9 @@ public sealed class BehaviourTests(BehaviourCluster cluster) : IAsyncLifetime
         await cluster.StartEngineAgainAsync(2);
         await cluster.ReviveAsync(1);
         await cluster.ReviveAsync(2);
-        BehaviourView back = await cluster.WaitUntilAsync(
-            "nine run, on engines 1 and 2 the global ones", v => v.Running.Count == 9 && v.On(1).Count == 1 && v.On(2).Count == 1);
+        BehaviourView back = await cluster.WaitUntilAsync("nine run, on engines 1 and 2 the global ones", v =>
+            v.Running.Count == 9 && v.On(1).Count == 1 && v.On(2).Count == 1
+        );
         Assert.Equal(moved.Running, back.On(0));
         Assert.Equal([0UL, 0UL], back.Running.Except(back.On(0)).Select(t => t.Slot));
         Assert.DoesNotContain(back.On(2), t => before.On(2).Any(b => b.ContainerId == t.ContainerId));

@@ -15,7 +15,8 @@ internal sealed class BehaviourView
     public BehaviourView(
         IReadOnlyList<ClusterTask> known,
         IReadOnlyDictionary<string, int> engineOfNode,
-        IReadOnlyList<(int Engine, ContainerListResponse Container)> containers)
+        IReadOnlyList<(int Engine, ContainerListResponse Container)> containers
+    )
     {
         _known = known;
         _containers = containers;
@@ -23,10 +24,14 @@ internal sealed class BehaviourView
             .Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)
             .ToDictionary(t => t.Id, t => t.Slot);
         _believed = [.. known.Where(t => desired.ContainsKey(t.Id)).Select(t => (t.Id, engineOfNode.GetValueOrDefault(t.NodeId, -1)))];
-        Running = [.. containers.Where(c => c.Container.State == "running")
-            .Select(c => (Id: TaskOf(c.Container), c.Engine, c.Container.ID))
-            .Select(c => new BehaviourTask(c.Id, desired.GetValueOrDefault(c.Id, ulong.MaxValue), c.Engine, c.ID))
-            .OrderBy(t => t.Id, StringComparer.Ordinal)];
+        Running =
+        [
+            .. containers
+                .Where(c => c.Container.State == "running")
+                .Select(c => (Id: TaskOf(c.Container), c.Engine, c.Container.ID))
+                .Select(c => new BehaviourTask(c.Id, desired.GetValueOrDefault(c.Id, ulong.MaxValue), c.Engine, c.ID))
+                .OrderBy(t => t.Id, StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>
@@ -51,10 +56,17 @@ internal sealed class BehaviourView
     /// <summary>Gets the running tasks on one engine.</summary>
     public IReadOnlyList<BehaviourTask> On(int engine) => [.. Running.Where(t => t.Engine == engine)];
 
-    public override string ToString() => string.Join('\n', [
-        .. _known.Select(t => $"task {t.Id} slot {t.Slot} desired {t.DesiredState} actual {t.Status.State} {t.Status.Err} node {t.NodeId}"),
-        .. _containers.Select(c => $"engine {c.Engine} {c.Container.State} {string.Join(' ', c.Container.Names)}"),
-    ]);
+    public override string ToString() =>
+        string.Join(
+            '\n',
+            [
+                .. _known.Select(t =>
+                    $"task {t.Id} slot {t.Slot} desired {t.DesiredState} actual {t.Status.State} {t.Status.Err} node {t.NodeId}"
+                ),
+                .. _containers.Select(c => $"engine {c.Engine} {c.Container.State} {string.Join(' ', c.Container.Names)}"),
+            ]
+        );
 
-    private static string TaskOf(ContainerListResponse container) => container.Labels.TryGetValue("com.docker.swarm.task.id", out string? id) ? id : "";
+    private static string TaskOf(ContainerListResponse container) =>
+        container.Labels.TryGetValue("com.docker.swarm.task.id", out string? id) ? id : "";
 }

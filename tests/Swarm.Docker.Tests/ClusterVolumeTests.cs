@@ -27,13 +27,32 @@ public sealed class ClusterVolumeTests : IDisposable
         await using var plugins = new VolumePluginProcesses(_directory);
         await plugins.StartAsync("node-1", "node-2");
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, node =>
-        [
-            "--executor", "docker", "--engine-addr", (node == "node-1" ? first : second).Endpoint.OriginalString, .. plugins.ArgumentsFor(node),
-        ]);
+            [
+                "--executor",
+                "docker",
+                "--engine-addr",
+                (node == "node-1" ? first : second).Endpoint.OriginalString,
+                .. plugins.ArgumentsFor(node),
+            ]
+        );
         (await cluster.CtlAsync("volume", "create", "--driver", "files", "data")).Succeeded();
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "notes", "--image", PrivateEngine.Image, "--mount", "type=cluster,source=data,target=/data",
-            "--command", "sh", "--command=-c", "--command", Program)).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "notes",
+                "--image",
+                PrivateEngine.Image,
+                "--mount",
+                "type=cluster,source=data,target=/data",
+                "--command",
+                "sh",
+                "--command=-c",
+                "--command",
+                Program
+            )
+        ).Succeeded();
         await UntilStartedAsync(cluster, 1);
 
         string node = Assert.Single(await cluster.RunningAsync("notes")).Node;
@@ -47,9 +66,10 @@ public sealed class ClusterVolumeTests : IDisposable
     private async Task UntilStartedAsync(TestCluster cluster, int starts)
     {
         string file = Path.Combine(_directory, "shared", "volumes", "data", "starts");
-        await cluster.WaitUntilAsync(
-            $"the service has started {starts} times with the same volume",
-            async () => File.Exists(file) && (await File.ReadAllLinesAsync(file, Cancel)).Length == starts
-                && (await cluster.RunningAsync("notes")).Count == 1);
+        await cluster.WaitUntilAsync($"the service has started {starts} times with the same volume", async () =>
+            File.Exists(file)
+            && (await File.ReadAllLinesAsync(file, Cancel)).Length == starts
+            && (await cluster.RunningAsync("notes")).Count == 1
+        );
     }
 }

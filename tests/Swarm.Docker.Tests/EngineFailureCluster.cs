@@ -55,7 +55,8 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
 
             made._others.AddRange(made._engines.Select(e => new DockerClientBuilder().WithEndpoint(e.Endpoint).Build()));
             made._cluster = await TestCluster.StartAsync(
-                new TestClusterOptions { Workers = engines.Length, Executors = made.MakeExecutor });
+                new TestClusterOptions { Workers = engines.Length, Executors = made.MakeExecutor }
+            );
             await made.Client.SetHeartbeatPeriodAsync(HeartbeatPeriod);
             return made;
         }
@@ -67,19 +68,25 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
     }
 
     /// <summary>Creates the specification of a service whose containers are replaced quickly.</summary>
-    public static ServiceSpec Spec(string name, ulong replicas) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Replicated = new ReplicatedService { Replicas = replicas },
-        Task = new Api.TaskSpec
+    public static ServiceSpec Spec(string name, ulong replicas) =>
+        new()
         {
-            Container = new Api.ContainerSpec { Image = PrivateEngine.Image, StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(2)) },
-            Restart = new Api.RestartPolicy
+            Annotations = new Annotations { Name = name },
+            Replicated = new ReplicatedService { Replicas = replicas },
+            Task = new Api.TaskSpec
             {
-                Condition = Api.RestartPolicy.Types.RestartCondition.Any, Delay = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
+                Container = new Api.ContainerSpec
+                {
+                    Image = PrivateEngine.Image,
+                    StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(2)),
+                },
+                Restart = new Api.RestartPolicy
+                {
+                    Condition = Api.RestartPolicy.Types.RestartCondition.Any,
+                    Delay = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
+                },
             },
-        },
-    };
+        };
 
     public async Task<Service> CreateAsync(ServiceSpec spec)
     {
@@ -125,7 +132,8 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         await Eventually.TrueAsync(
             "each task has exactly one container",
             async () => (difference = await MismatchAsync()) is null,
-            () => Task.FromResult($"{difference}\n{Tasks()}"));
+            () => Task.FromResult($"{difference}\n{Tasks()}")
+        );
     }
 
     /// <summary>Checks repeatedly that a condition stays true. The time must be long enough for a failure to appear.</summary>
@@ -142,8 +150,16 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         check();
     }
 
-    public string Tasks() => string.Join('\n', Cluster.State.All<ClusterTask>().OrderBy(t => t.Slot).Select(t =>
-        $"{t.Id} {t.ServiceAnnotations?.Name}.{t.Slot} on {t.NodeId}: {t.Status.State}, wanted {t.DesiredState}: {t.Status.Message} {t.Status.Err}"));
+    public string Tasks() =>
+        string.Join(
+            '\n',
+            Cluster
+                .State.All<ClusterTask>()
+                .OrderBy(t => t.Slot)
+                .Select(t =>
+                    $"{t.Id} {t.ServiceAnnotations?.Name}.{t.Slot} on {t.NodeId}: {t.Status.State}, wanted {t.DesiredState}: {t.Status.Message} {t.Status.Err}"
+                )
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -167,7 +183,10 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
     private async Task<string?> MismatchAsync()
     {
         StoreView state = Cluster.State;
-        ClusterTask[] running = [.. state.All<ClusterTask>().Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
+        ClusterTask[] running =
+        [
+            .. state.All<ClusterTask>().Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running),
+        ];
         var seen = new List<string>();
         foreach (DockerClient engine in _others)
         {
@@ -201,10 +220,14 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
             return [];
         }
 
-        var executor = new DockerExecutor(new DockerExecutorOptions
-        {
-            Endpoint = _engines[engine].Endpoint, CallTimeout = TestLimits.Hang, PullStallTimeout = TimeSpan.FromMilliseconds(500),
-        });
+        var executor = new DockerExecutor(
+            new DockerExecutorOptions
+            {
+                Endpoint = _engines[engine].Endpoint,
+                CallTimeout = TestLimits.Hang,
+                PullStallTimeout = TimeSpan.FromMilliseconds(500),
+            }
+        );
         _executors[node] = executor;
         return [executor];
     }

@@ -34,6 +34,7 @@ public sealed class EngineFailureCrowdTests
         await on.UntilContainersMatchAsync();
         Assert.Empty(await on.Others[0].Containers.ListContainersAsync(new() { All = true }, Cancel));
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{Count} containers: all running after {started.TotalSeconds:0.0} s, all deleted after {watch.Elapsed.TotalSeconds:0.0} s");
+            $"{Count} containers: all running after {started.TotalSeconds:0.0} s, all deleted after {watch.Elapsed.TotalSeconds:0.0} s"
+        );
     }
 }

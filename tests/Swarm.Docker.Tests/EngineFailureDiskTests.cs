@@ -18,7 +18,8 @@ public sealed class EngineFailureDiskTests
     public async Task DiskFull_NewServiceAndUpdate_SayWhyAndRecoverOnceThereIsSpace()
     {
         await using EngineFailureCluster on = await EngineFailureCluster.StartAsync(
-            new Swarm.Docker.Testing.PrivateEngineOptions { DataSize = "64m" });
+            new Swarm.Docker.Testing.PrivateEngineOptions { DataSize = "64m" }
+        );
         ServiceSpec spec = EngineFailureCluster.Spec("before", 2);
         spec.Update = new UpdateConfig { Parallelism = 1, Monitor = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(500)) };
         Service before = await on.CreateAsync(spec);
@@ -26,8 +27,9 @@ public sealed class EngineFailureDiskTests
 
         await on.Engines[0].FillDiskAsync(Cancel);
         Service during = await on.Client.Services.CreateAsync(EngineFailureCluster.Spec("during", 2), cancellationToken: Cancel);
-        ClusterTask rejected = await on.UntilTaskAsync(
-            during, "a task is rejected", t => t.Status.State is TaskState.Rejected or TaskState.Failed);
+        ClusterTask rejected = await on.UntilTaskAsync(during, "a task is rejected", t =>
+            t.Status.State is TaskState.Rejected or TaskState.Failed
+        );
         Assert.Contains(Full, rejected.Status.Err, StringComparison.OrdinalIgnoreCase);
         await on.Ctl.ShowsAsync("during", Full);
 

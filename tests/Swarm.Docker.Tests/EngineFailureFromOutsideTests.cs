@@ -8,7 +8,8 @@ using Swarm.Testing;
 namespace Swarm.Docker.Tests;
 
 /// <summary>Tests in which another program kills, removes, stops or pauses containers of a service.</summary>
-public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.OneEngine on) : IClassFixture<EngineFailureFromOutsideTests.OneEngine>
+public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.OneEngine on)
+    : IClassFixture<EngineFailureFromOutsideTests.OneEngine>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -67,8 +68,9 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await Containers.StopContainerAsync(container, new() { WaitBeforeKillSeconds = 5 }, Cancel);
 
         await Cluster.UntilTaskAsync(service, "the task is complete", t => t.Id == hit.Id && t.Status.State == TaskState.Complete);
-        await EngineFailureCluster.HoldsAsync(
-            TimeSpan.FromSeconds(1), () => Assert.Equal([hit.Id], Cluster.Cluster.State.TasksByService(service.Id).Select(t => t.Id)));
+        await EngineFailureCluster.HoldsAsync(TimeSpan.FromSeconds(1), () =>
+            Assert.Equal([hit.Id], Cluster.Cluster.State.TasksByService(service.Id).Select(t => t.Id))
+        );
         await RemoveAsync(service);
     }
 
@@ -108,8 +110,9 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         Assert.Equal(TaskState.Preparing, waits.Status.State);
         Assert.Equal(
             $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "
-            + "To use another address, start swarmd with --engine-addr (in programs: set DockerExecutorOptions.Endpoint)",
-            waits.Status.Err);
+                + "To use another address, start swarmd with --engine-addr (in programs: set DockerExecutorOptions.Endpoint)",
+            waits.Status.Err
+        );
         await Cluster.Ctl.ShowsAsync("waits", waits.Status.Err);
 
         await Cluster.Engines[0].StartAgainAsync(Cancel);
@@ -133,8 +136,9 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await Cluster.Cluster.KillAsync(node);
         await Cluster.Engines[0].PauseAsync(Cancel);
         await Cluster.Cluster.StartAsync(node);
-        await Cluster.WaitUntilAsync(
-            "the node reports that its engine does not respond", state => state.Get<Node>(node.Id)!.GetProblem().Length > 0);
+        await Cluster.WaitUntilAsync("the node reports that its engine does not respond", state =>
+            state.Get<Node>(node.Id)!.GetProblem().Length > 0
+        );
         await Cluster.Engines[0].ResumeAsync(Cancel);
         await Cluster.WaitUntilAsync("the engine responds", state => state.Get<Node>(node.Id)!.GetProblem().Length == 0);
 
@@ -143,8 +147,8 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await RemoveAsync(service);
     }
 
-    private Task<(Service Service, ClusterTask Hit, string Container)> StartAsync(string name) => StartAsync(
-        EngineFailureCluster.Spec(name, 3));
+    private Task<(Service Service, ClusterTask Hit, string Container)> StartAsync(string name) =>
+        StartAsync(EngineFailureCluster.Spec(name, 3));
 
     private async Task<(Service Service, ClusterTask Hit, string Container)> StartAsync(ServiceSpec spec)
     {
@@ -153,16 +157,18 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         return (service, hit, hit.Status.Container.ContainerId);
     }
 
-    private string[] Ids(Service service) =>
-        [.. EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Id)];
+    private string[] Ids(Service service) => [.. EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Id)];
 
     // The tasks of the other slots do not change.
     private async Task<ClusterTask> IsReplacedAsync(Service service, ClusterTask hit)
     {
-        Dictionary<ulong, string> others = Cluster.Cluster.State.TasksByService(service.Id)
-            .Where(t => t.Slot != hit.Slot).ToDictionary(t => t.Slot, t => t.Id);
-        await Cluster.UntilTaskAsync(
-            service, $"slot {hit.Slot} runs again", t => t.Slot == hit.Slot && t.Id != hit.Id && t.Status.State == TaskState.Running);
+        Dictionary<ulong, string> others = Cluster
+            .Cluster.State.TasksByService(service.Id)
+            .Where(t => t.Slot != hit.Slot)
+            .ToDictionary(t => t.Slot, t => t.Id);
+        await Cluster.UntilTaskAsync(service, $"slot {hit.Slot} runs again", t =>
+            t.Slot == hit.Slot && t.Id != hit.Id && t.Status.State == TaskState.Running
+        );
         await Cluster.UntilContainersMatchAsync();
         Assert.Equal(3, EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Slot).Distinct().Count());
         Assert.All(others, o => Assert.Equal(TaskState.Running, Cluster.Cluster.State.Get<ClusterTask>(o.Value)!.Status.State));
@@ -180,8 +186,8 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     {
         internal EngineFailureCluster Cluster { get; private set; } = null!;
 
-        public async ValueTask InitializeAsync() => Cluster = await EngineFailureCluster.StartAsync(
-            new Swarm.Docker.Testing.PrivateEngineOptions());
+        public async ValueTask InitializeAsync() =>
+            Cluster = await EngineFailureCluster.StartAsync(new Swarm.Docker.Testing.PrivateEngineOptions());
 
         public ValueTask DisposeAsync() => Cluster?.DisposeAsync() ?? default;
     }

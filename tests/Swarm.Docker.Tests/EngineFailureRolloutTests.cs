@@ -20,10 +20,14 @@ public sealed class EngineFailureRolloutTests
     public async Task EnginesStopForAMinute_OneKeepsItsContainersAndOneDoesNot_RolloutGoesOnAndEnds()
     {
         await using EngineFailureCluster on = await EngineFailureCluster.StartAsync(
-            new() { Name = "keeps", LiveRestore = true }, new() { Name = "loses" }, new() { Name = "stays" });
+            new() { Name = "keeps", LiveRestore = true },
+            new() { Name = "loses" },
+            new() { Name = "stays" }
+        );
         Service service = await on.CreateAsync(Spec());
         ulong old = service.SpecVersion.Index;
-        string keeps = NodeOf(on, 0), loses = NodeOf(on, 1);
+        string keeps = NodeOf(on, 0),
+            loses = NodeOf(on, 1);
 
         await on.Client.Services.UpdateAsync(service.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
         await on.WaitUntilAsync("half of the rollout is done", state => New(state).Length >= 2);
@@ -32,16 +36,17 @@ public sealed class EngineFailureRolloutTests
         Assert.NotEqual(UpdateState.Completed, State(on.Cluster.State));
 
         // The waiting tasks contain the reason.
-        ClusterTask waiting = await on.UntilTaskAsync(
-            service, "a task reports that its engine is not reachable",
-            t => t.Status.Err.Contains("cannot be reached", StringComparison.Ordinal));
+        ClusterTask waiting = await on.UntilTaskAsync(service, "a task reports that its engine is not reachable", t =>
+            t.Status.Err.Contains("cannot be reached", StringComparison.Ordinal)
+        );
         Assert.Contains(waiting.NodeId, new[] { keeps, loses });
         Uri gone = on.Engines[waiting.NodeId == keeps ? 0 : 1].Endpoint;
         Assert.StartsWith($"the Docker Engine at {gone.OriginalString} cannot be reached: ", waiting.Status.Err, StringComparison.Ordinal);
 
         // The agents still run, so no node is DOWN. On a busy machine, a session can end and start again.
-        await EngineFailureCluster.HoldsAsync(Minute - stopped.Elapsed, () => Assert.All(
-            on.Cluster.State.All<Node>(), n => Assert.NotEqual(NodeStatus.Types.State.Down, n.Status.State)));
+        await EngineFailureCluster.HoldsAsync(Minute - stopped.Elapsed, () =>
+            Assert.All(on.Cluster.State.All<Node>(), n => Assert.NotEqual(NodeStatus.Types.State.Down, n.Status.State))
+        );
         await on.WaitUntilAsync("all nodes are READY", state => state.All<Node>().All(n => n.Status.State == NodeStatus.Types.State.Ready));
         Assert.NotEqual(UpdateState.Completed, State(on.Cluster.State));
         await Task.WhenAll(on.Engines[0].StartAgainAsync(Cancel), on.Engines[1].StartAgainAsync(Cancel));

@@ -18,15 +18,17 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
 
     private const string Leads = " leads";
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler
-    {
-        ConnectCallback = async (_, cancellationToken) =>
+    private readonly HttpClient _http = new(
+        new SocketsHttpHandler
         {
-            var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await socket.ConnectAsync(new UnixDomainSocketEndPoint(engine.Endpoint.LocalPath), cancellationToken);
-            return new NetworkStream(socket, ownsSocket: true);
-        },
-    })
+            ConnectCallback = async (_, cancellationToken) =>
+            {
+                var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                await socket.ConnectAsync(new UnixDomainSocketEndPoint(engine.Endpoint.LocalPath), cancellationToken);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
+        }
+    )
     {
         BaseAddress = new Uri("http://engine/v1.41/"),
     };
@@ -54,8 +56,9 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         catch (HttpRequestException e) when (e.Message.Contains("continue in the background", StringComparison.Ordinal))
         {
             // Docker ends the request after 20 s, but the engine continues to join. This happens on a busy machine.
-            await Eventually.TrueAsync(
-                "the engine joins the cluster", async () => (string?)(await GetAsync("info"))["Swarm"]?["LocalNodeState"] == "active");
+            await Eventually.TrueAsync("the engine joins the cluster", async () =>
+                (string?)(await GetAsync("info"))["Swarm"]?["LocalNodeState"] == "active"
+            );
         }
     }
 
@@ -64,8 +67,12 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
     /// <summary>Gets the managers as the engine reports them: name, <c>reachable</c> or not, and whether it is the leader.</summary>
     public async Task<string> ManagersAsync()
     {
-        IEnumerable<string> managers = (await GetAsync("nodes")).AsArray().Where(static n => n!["ManagerStatus"] is not null).Select(static n =>
-            $"{n!["Description"]?["Hostname"]} {n["ManagerStatus"]!["Reachability"]}{(n["ManagerStatus"]!["Leader"] is null ? "" : Leads)}");
+        IEnumerable<string> managers = (await GetAsync("nodes"))
+            .AsArray()
+            .Where(static n => n!["ManagerStatus"] is not null)
+            .Select(static n =>
+                $"{n!["Description"]?["Hostname"]} {n["ManagerStatus"]!["Reachability"]}{(n["ManagerStatus"]!["Leader"] is null ? "" : Leads)}"
+            );
         return string.Join(", ", managers.Order(StringComparer.Ordinal));
     }
 
@@ -74,7 +81,8 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         JsonNode node = (await GetAsync("nodes")).AsArray().Single(n => (string?)n!["Description"]?["Hostname"] == hostname)!;
         await PostAsync(
             $"nodes/{node["ID"]}/update?version={node["Version"]!["Index"]}",
-            new JsonObject { ["Role"] = role, ["Availability"] = "active" });
+            new JsonObject { ["Role"] = role, ["Availability"] = "active" }
+        );
     }
 
     /// <summary>
@@ -89,30 +97,35 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         await PostAsync($"swarm/update?version={swarm["Version"]!["Index"]}", (JsonObject)spec.DeepClone());
     }
 
-    public Task CreateSecretAsync(string name) => PostAsync(
-        "secrets/create", new JsonObject { ["Name"] = name, ["Data"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(name)) });
+    public Task CreateSecretAsync(string name) =>
+        PostAsync("secrets/create", new JsonObject { ["Name"] = name, ["Data"] = Convert.ToBase64String(Encoding.UTF8.GetBytes(name)) });
 
-    public async Task<string> SecretsAsync() => string.Join(
-        ' ', (await GetAsync("secrets")).AsArray().Select(static s => (string)s!["Spec"]!["Name"]!).Order(StringComparer.Ordinal));
+    public async Task<string> SecretsAsync() =>
+        string.Join(
+            ' ',
+            (await GetAsync("secrets")).AsArray().Select(static s => (string)s!["Spec"]!["Name"]!).Order(StringComparer.Ordinal)
+        );
 
     /// <summary>Waits until the engine reports these managers. If the text names no leader, each of them can lead.</summary>
-    public Task ManagersAreAsync(string managers, Func<string> state) => Eventually.TrueAsync(
-        $"managers are {managers}",
-        async () =>
-        {
-            try
+    public Task ManagersAreAsync(string managers, Func<string> state) =>
+        Eventually.TrueAsync(
+            $"managers are {managers}",
+            async () =>
             {
-                string found = await ManagersAsync();
-                bool hasLeader = managers.Contains(Leads, StringComparison.Ordinal);
-                return managers == (hasLeader ? found : found.Replace(Leads, "", StringComparison.Ordinal));
-            }
-            catch (HttpRequestException)
-            {
-                // The engine has no leader now, or is not yet part of the cluster.
-                return false;
-            }
-        },
-        () => Task.FromResult(state()));
+                try
+                {
+                    string found = await ManagersAsync();
+                    bool hasLeader = managers.Contains(Leads, StringComparison.Ordinal);
+                    return managers == (hasLeader ? found : found.Replace(Leads, "", StringComparison.Ordinal));
+                }
+                catch (HttpRequestException)
+                {
+                    // The engine has no leader now, or is not yet part of the cluster.
+                    return false;
+                }
+            },
+            () => Task.FromResult(state())
+        );
 
     public void Dispose() => _http.Dispose();
 
@@ -131,7 +144,8 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
     private static async Task<string> SucceededAsync(HttpResponseMessage answer)
     {
         string text = await answer.Content.ReadAsStringAsync(Cancel);
-        return answer.IsSuccessStatusCode ? text : throw new HttpRequestException(
-            $"{answer.RequestMessage!.RequestUri!.AbsolutePath}: {text}");
+        return answer.IsSuccessStatusCode
+            ? text
+            : throw new HttpRequestException($"{answer.RequestMessage!.RequestUri!.AbsolutePath}: {text}");
     }
 }

@@ -89,7 +89,10 @@ internal sealed class EngineUnderTest : IAsyncDisposable
             foreach (string container in await ContainersAsync())
             {
                 await Others.Containers.RemoveContainerAsync(
-                    container, new ContainerRemoveParameters { Force = true }, CancellationToken.None);
+                    container,
+                    new ContainerRemoveParameters { Force = true },
+                    CancellationToken.None
+                );
             }
         }
 
@@ -108,11 +111,13 @@ internal sealed class EngineUnderTest : IAsyncDisposable
     }
 
     private DockerExecutor NewExecutor() =>
-        new(new DockerExecutorOptions
-        {
-            Endpoint = Engine.Endpoint,
-            ReconnectDelay = TimeSpan.FromMilliseconds(50),
-            CallTimeout = TestLimits.Hang,
-            SecretsDirectory = Path.Combine(Engine.Root, "secrets"),
-        });
+        new(
+            new DockerExecutorOptions
+            {
+                Endpoint = Engine.Endpoint,
+                ReconnectDelay = TimeSpan.FromMilliseconds(50),
+                CallTimeout = TestLimits.Hang,
+                SecretsDirectory = Path.Combine(Engine.Root, "secrets"),
+            }
+        );
 }

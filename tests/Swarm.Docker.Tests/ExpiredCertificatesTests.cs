@@ -16,7 +16,10 @@ public sealed class ExpiredCertificatesTests
     public async Task Cluster_StartedAgain_GetsNewCertificatesAndRunsItsServices()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
-            workers: 1, _ => ["--executor", "process", "--process-user", Environment.UserName], _ => CreateClock());
+            workers: 1,
+            _ => ["--executor", "process", "--process-user", Environment.UserName],
+            _ => CreateClock()
+        );
         (await cluster.CreateSleeperAsync("web", 2)).Succeeded();
         await cluster.WaitForReplicasAsync("web", "2/2");
         string[] ids = await ReadIdsAsync(cluster);
@@ -27,7 +30,8 @@ public sealed class ExpiredCertificatesTests
         NodeProcess worker = cluster.Start("node-2");
 
         await cluster.WaitUntilAsync("both nodes are READY", async () =>
-            (await cluster.CtlAsync("node", "ls")) is { ExitCode: 0 } nodes && nodes.Rows.Count(static r => r.Contains("READY")) == 2);
+            (await cluster.CtlAsync("node", "ls")) is { ExitCode: 0 } nodes && nodes.Rows.Count(static r => r.Contains("READY")) == 2
+        );
         await cluster.WaitForReplicasAsync("web", "2/2");
         Assert.Equal(ids, await ReadIdsAsync(cluster));
         Assert.Contains("SwarmNode[25]", manager.Output, StringComparison.Ordinal);
@@ -37,12 +41,13 @@ public sealed class ExpiredCertificatesTests
     private static async Task<string[]> ReadIdsAsync(TestCluster cluster) =>
         [.. (await cluster.CtlAsync("node", "ls", "--quiet")).Succeeded().Lines.Order()];
 
-    private Dictionary<string, string> CreateClock() => new()
-    {
-        ["LD_PRELOAD"] = HostClockTests.Library(),
-        ["FAKETIME"] = $"+{_daysLater}d",
-        ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
-        ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
-        ["NO_FAKE_STAT"] = "1",
-    };
+    private Dictionary<string, string> CreateClock() =>
+        new()
+        {
+            ["LD_PRELOAD"] = HostClockTests.Library(),
+            ["FAKETIME"] = $"+{_daysLater}d",
+            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+            ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
+            ["NO_FAKE_STAT"] = "1",
+        };
 }

@@ -20,24 +20,36 @@ public sealed class FullMemoryTests
         string holder = (await File.ReadAllTextAsync(Path.Combine(on.Engine.Root, "holder.pid"), Cancel)).Trim();
         string memory = $"/proc/{holder}/root{on.Engine.Root}/data/secrets";
         await using var executor = new DockerExecutor(
-            new DockerExecutorOptions { Endpoint = on.Engine.Endpoint, SecretsDirectory = memory });
-        ClusterTask task = EngineUnderTest.TaskOf("secretive", static c => c.Secrets.Add(new SecretReference
-        {
-            SecretId = "s", SecretName = "s", File = new FileTarget { Name = "s", Mode = 0x124 },
-        }));
+            new DockerExecutorOptions { Endpoint = on.Engine.Endpoint, SecretsDirectory = memory }
+        );
+        ClusterTask task = EngineUnderTest.TaskOf("secretive", static c => c.Secrets.Add(
+                new SecretReference
+                {
+                    SecretId = "s",
+                    SecretName = "s",
+                    File = new FileTarget { Name = "s", Mode = 0x124 },
+                }
+            ));
         await using ITaskController controller = executor.CreateController(task, new OneSecret());
 
         await on.Engine.FillDiskAsync(Cancel);
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
         Assert.Equal(
-            $"cannot write the secrets and configs of task secretive to {memory}/{EngineUnderTest.NodeId}: no space left", error.Message);
+            $"cannot write the secrets and configs of task secretive to {memory}/{EngineUnderTest.NodeId}: no space left",
+            error.Message
+        );
         Assert.Empty(await on.ContainersAsync());
         Assert.Empty(Directory.GetDirectories($"{memory}/{EngineUnderTest.NodeId}"));
     }
 
     private sealed class OneSecret : ITaskDependencies
     {
-        public Secret? GetSecret(string id) => new() { Id = id, Spec = new SecretSpec { Data = ByteString.CopyFrom(new byte[100_000]) } };
+        public Secret? GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new SecretSpec { Data = ByteString.CopyFrom(new byte[100_000]) },
+            };
 
         public Config? GetConfig(string id) => null;
     }

@@ -29,12 +29,17 @@ public sealed class GossipHistoryTests
         await cluster.JoinAsync(1);
         await cluster.KnowsAsync(0, cluster.AddressOf(1));
         var address = new IPEndPoint(IPAddress.Parse(cluster.ManagerAddress), TestPorts.Take());
-        await using var member = new RecordingMember(address, cluster.Keys, new IPEndPoint(IPAddress.Parse(cluster.AddressOf(0)), GossipOptions.DefaultPort));
+        await using var member = new RecordingMember(
+            address,
+            cluster.Keys,
+            new IPEndPoint(IPAddress.Parse(cluster.AddressOf(0)), GossipOptions.DefaultPort)
+        );
 
         await Eventually.TrueAsync(
             "our member reaches both engines",
             () => Task.FromResult(member.Members.Count(static m => m.IsReachable) == 2),
-            () => Task.FromResult(string.Join('\n', member.Members) + "\n" + cluster.LogOf(0)));
+            () => Task.FromResult(string.Join('\n', member.Members) + "\n" + cluster.LogOf(0))
+        );
         await cluster.KnowsAsync(0, cluster.ManagerAddress);
         await cluster.KnowsAsync(1, cluster.ManagerAddress);
         await Eventually.TrueAsync("the engines have sent messages of several kinds", () => Task.FromResult(member.RecordedCount >= 60));

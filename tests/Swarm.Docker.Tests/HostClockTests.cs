@@ -43,9 +43,11 @@ public sealed class HostClockTests : IAsyncLifetime
             _docker = new DockerClientBuilder().WithEndpoint(_engine.Endpoint).Build();
             _cluster = await TestCluster.StartAsync(
                 1,
-                name => name == Manager ? ["--executor", "process"] : ["--executor", "docker", "--engine-addr", _engine.Endpoint.ToString()],
+                name =>
+                    name == Manager ? ["--executor", "process"] : ["--executor", "docker", "--engine-addr", _engine.Endpoint.ToString()],
                 Clock,
-                SwarmDefaults.HeartbeatPeriod);
+                SwarmDefaults.HeartbeatPeriod
+            );
             _client = new SwarmClient(_cluster.Socket);
         }
         catch
@@ -84,11 +86,13 @@ public sealed class HostClockTests : IAsyncLifetime
         ulong replicas = 2;
 
         // If heartbeats depended on the clock, the worker would send none after its clock went back.
-        foreach ((TimeSpan worker, TimeSpan manager, TimeSpan watched) in new[]
-        {
-            (TimeSpan.FromHours(1), TimeSpan.FromMinutes(-50), TimeSpan.FromSeconds(1)),
-            (TimeSpan.FromHours(-1), TimeSpan.FromHours(1), UntilDown),
-        })
+        foreach (
+            (TimeSpan worker, TimeSpan manager, TimeSpan watched) in new[]
+            {
+                (TimeSpan.FromHours(1), TimeSpan.FromMinutes(-50), TimeSpan.FromSeconds(1)),
+                (TimeSpan.FromHours(-1), TimeSpan.FromHours(1), UntilDown),
+            }
+        )
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
             Dictionary<string, string> before = await ContainersAsync();
@@ -102,9 +106,13 @@ public sealed class HostClockTests : IAsyncLifetime
             await Client.Services.UpdateAsync(web.Id, s => s.Replicated.Replicas = ++replicas, cancellationToken: Cancel);
             await UntilRunningAsync(web, (int)replicas);
             await _docker!.Containers.KillContainerAsync(
-                before.Keys.First(), new Engines.ContainerKillParameters { Signal = "KILL" }, Cancel);
+                before.Keys.First(),
+                new Engines.ContainerKillParameters { Signal = "KILL" },
+                Cancel
+            );
             await WaitUntilAsync("the killed container is replaced", async () =>
-                await ContainersAsync() is var now && now.Count == (int)replicas && !now.ContainsKey(before.Keys.First()));
+                await ContainersAsync() is var now && now.Count == (int)replicas && !now.ContainsKey(before.Keys.First())
+            );
             await UntilRunningAsync(web, (int)replicas);
             Dictionary<string, string> after = await ContainersAsync();
             Assert.All(before.Skip(1), c => Assert.Equal(c.Value, after[c.Key]));
@@ -119,39 +127,48 @@ public sealed class HostClockTests : IAsyncLifetime
         Assert.DoesNotMatch(@"-\d+ ?(s|seconds?|minutes?|hours?)\b", list.Output);
     }
 
-    private static Api.ServiceSpec Spec(ulong replicas) => new()
-    {
-        Annotations = new Annotations { Name = "web" },
-        Replicated = new ReplicatedService { Replicas = replicas },
-        Task = new Api.TaskSpec
+    private static Api.ServiceSpec Spec(ulong replicas) =>
+        new()
         {
-            Container = new ContainerSpec { Image = PrivateEngine.Image, StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) },
-            Restart = new Api.RestartPolicy
+            Annotations = new Annotations { Name = "web" },
+            Replicated = new ReplicatedService { Replicas = replicas },
+            Task = new Api.TaskSpec
             {
-                Condition = Api.RestartPolicy.Types.RestartCondition.Any, Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)),
+                Container = new ContainerSpec
+                {
+                    Image = PrivateEngine.Image,
+                    StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)),
+                },
+                Restart = new Api.RestartPolicy
+                {
+                    Condition = Api.RestartPolicy.Types.RestartCondition.Any,
+                    Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)),
+                },
             },
-        },
-    };
+        };
 
     // Monotonic clocks and file times stay correct, as on a real machine. Only requests for the date return the changed time.
-    private Dictionary<string, string> Clock(string node) => new()
-    {
-        ["LD_PRELOAD"] = Library(),
-        ["FAKETIME_TIMESTAMP_FILE"] = ClockFile(node),
-        ["FAKETIME_CACHE_DURATION"] = "1",
-        ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
+    private Dictionary<string, string> Clock(string node) =>
+        new()
+        {
+            ["LD_PRELOAD"] = Library(),
+            ["FAKETIME_TIMESTAMP_FILE"] = ClockFile(node),
+            ["FAKETIME_CACHE_DURATION"] = "1",
+            ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
 
-        // Without this setting, every timed wait with the monotonic clock ends immediately.
-        ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
-        ["NO_FAKE_STAT"] = "1",
-    };
+            // Without this setting, every timed wait with the monotonic clock ends immediately.
+            ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
+            ["NO_FAKE_STAT"] = "1",
+        };
 
     // Debian installs the library in a directory for the architecture, for example /usr/lib/x86_64-linux-gnu. A recursive search below
     // /usr/lib would follow circular links.
     internal static string Library() =>
-        Directory.GetDirectories("/usr/lib").Select(static d => Path.Combine(d, "faketime", "libfaketimeMT.so.1")).FirstOrDefault(
-            File.Exists)
-            ?? throw new InvalidOperationException("libfaketimeMT.so.1 is missing. Run: apt-get install faketime");
+        Directory
+            .GetDirectories("/usr/lib")
+            .Select(static d => Path.Combine(d, "faketime", "libfaketimeMT.so.1"))
+            .FirstOrDefault(File.Exists)
+        ?? throw new InvalidOperationException("libfaketimeMT.so.1 is missing. Run: apt-get install faketime");
 
     private string ClockFile(string node) => Path.Combine(_clocks.FullName, node);
 
@@ -161,15 +178,20 @@ public sealed class HostClockTests : IAsyncLifetime
         string aside = ClockFile(node) + ".new";
         File.WriteAllText(
             aside,
-            string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{(to < TimeSpan.Zero ? "" : "+")}{to.TotalSeconds:0}"));
+            string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{(to < TimeSpan.Zero ? "" : "+")}{to.TotalSeconds:0}")
+        );
         File.Move(aside, ClockFile(node), overwrite: true);
     }
 
     private async Task<Dictionary<string, string>> ContainersAsync()
     {
         Dictionary<string, string> started = [];
-        foreach (Engines.ContainerListResponse container in await _docker!.Containers.ListContainersAsync(
-            new Engines.ContainersListParameters(), Cancel))
+        foreach (
+            Engines.ContainerListResponse container in await _docker!.Containers.ListContainersAsync(
+                new Engines.ContainersListParameters(),
+                Cancel
+            )
+        )
         {
             started[container.ID] = (await _docker.Containers.InspectContainerAsync(container.ID, Cancel)).State!.StartedAt;
         }
@@ -178,13 +200,16 @@ public sealed class HostClockTests : IAsyncLifetime
     }
 
     private async Task<ClusterTask[]> RunningAsync(Service service) =>
-        [.. (await Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, Cancel))
-            .Where(static t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
+        [
+            .. (await Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, Cancel)).Where(static t =>
+                t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running
+            ),
+        ];
 
     private Task UntilRunningAsync(Service service, int count) =>
-        WaitUntilAsync(
-            $"{count} containers run",
-            async () => (await RunningAsync(service)).Length == count && (await ContainersAsync()).Count == count);
+        WaitUntilAsync($"{count} containers run", async () =>
+            (await RunningAsync(service)).Length == count && (await ContainersAsync()).Count == count
+        );
 
     private Task WaitUntilAsync(string what, Func<Task<bool>> so) => _cluster!.WaitUntilAsync(what, so);
 
@@ -194,9 +219,12 @@ public sealed class HostClockTests : IAsyncLifetime
         DateTimeOffset end = TimeProvider.System.GetUtcNow() + time;
         while (TimeProvider.System.GetUtcNow() < end)
         {
-            Assert.All(await Client.Nodes.ListAsync(cancellationToken: Cancel), n => Assert.True(
-                n.Status.State != NodeStatus.Types.State.Down,
-                $"{n.Description.Hostname} is {n.Status.State} ({n.Status.Message}) while {when}"));
+            Assert.All(await Client.Nodes.ListAsync(cancellationToken: Cancel), n =>
+                Assert.True(
+                    n.Status.State != NodeStatus.Types.State.Down,
+                    $"{n.Description.Hostname} is {n.Status.State} ({n.Status.Message}) while {when}"
+                )
+            );
             await Task.Delay(TimeSpan.FromMilliseconds(200), TimeProvider.System, Cancel);
         }
     }

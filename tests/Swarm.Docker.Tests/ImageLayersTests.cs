@@ -18,21 +18,25 @@ public sealed class ImageLayersTests
     public async Task LoadFile_EngineHasTheLowerLayer_ReceivesOnlyTheNewOne_AndRunsTheImage()
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
-        await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 0, Executors = _ => [on.Executor] });
+        await using TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { Workers = 0, Executors = _ => [on.Executor] }
+        );
         string archive = Path.Combine(on.Engine.Root, "web.tar");
         await SaveChangedImageAsync(on, archive);
         var sent = new LastValue();
 
-        NodeImagesResult[] results = await cluster.Client.Images.LoadFileAsync(archive, sentBytes: sent, cancellationToken: Cancel).ToArrayAsync(Cancel);
+        NodeImagesResult[] results = await cluster
+            .Client.Images.LoadFileAsync(archive, sentBytes: sent, cancellationToken: Cancel)
+            .ToArrayAsync(Cancel);
 
         NodeImagesResult result = Assert.Single(results);
         Assert.Equal(("", Name), (result.Error, Assert.Single(result.Images).Names[0]));
         Assert.InRange(sent.Value, 1, new FileInfo(archive).Length / 10);
         ITaskController task = await on.RunAsync(EngineUnderTest.TaskOf("task1", static c =>
-        {
-            c.Image = Name;
-            c.Command.Add(["test", "-e", "/new"]);
-        }));
+            {
+                c.Image = Name;
+                c.Command.Add(["test", "-e", "/new"]);
+            }));
         await task.WaitAsync(Cancel);
         await task.RemoveAsync(Cancel);
     }
@@ -41,11 +45,20 @@ public sealed class ImageLayersTests
     private static async Task SaveChangedImageAsync(EngineUnderTest on, string archive)
     {
         CreateContainerResponse container = await on.Others.Containers.CreateContainerAsync(
-            new CreateContainerParameters { Image = PrivateEngine.Image, Cmd = ["touch", "/new"] }, Cancel);
+            new CreateContainerParameters { Image = PrivateEngine.Image, Cmd = ["touch", "/new"] },
+            Cancel
+        );
         await on.Others.Containers.StartContainerAsync(container.ID, null, Cancel);
         await on.Others.Containers.WaitContainerAsync(container.ID, Cancel);
         await on.Others.Images.CommitContainerChangesAsync(
-            new CommitContainerChangesParameters { ContainerID = container.ID, RepositoryName = "localhost/web", Tag = "2" }, Cancel);
+            new CommitContainerChangesParameters
+            {
+                ContainerID = container.ID,
+                RepositoryName = "localhost/web",
+                Tag = "2",
+            },
+            Cancel
+        );
         await on.Others.Containers.RemoveContainerAsync(container.ID, new ContainerRemoveParameters(), Cancel);
         await using (Stream image = await on.Others.Images.SaveImageAsync(Name, Cancel))
         await using (FileStream file = File.Create(archive))

@@ -26,8 +26,11 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
     public async Task Job_ContainersEndWithoutAnError_CompletesOnce()
     {
         ServiceHandle import = await cluster.Client.Services.CreateAsync(
-            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2)
-                .Image(PrivateEngine.Image).Container(static c => c.Command("sh", "-c", "exit 0")));
+            ServiceBuilder
+                .ReplicatedJob("import", completions: 5, maxConcurrent: 2)
+                .Image(PrivateEngine.Image)
+                .Container(static c => c.Command("sh", "-c", "exit 0"))
+        );
 
         ServiceProgress done = await import.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
 
@@ -40,20 +43,32 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
     public async Task StartAfter_DatabaseBecomesHealthy_StartsThePreparedContainers()
     {
         await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 3).Image(PrivateEngine.Image).StartAfter("database"));
-        await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("database").Image(PrivateEngine.Image).Change(spec =>
-        {
-            spec.Task.Container.Mounts.Add(new Mount { Type = Mount.Types.Type.Bind, Source = _place.FullName, Target = "/place" });
-            spec.Task.Container.Healthcheck = new HealthConfig
-            {
-                Test = { "CMD", "test", "-e", "/place/healthy" },
-                Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
-                Retries = 10_000,
-            };
-        }));
-        await Eventually.TrueAsync(
-            "the database starts, and the containers of the other service are prepared",
-            async () => await ListAsync("database") is [{ Status.State: TaskState.Starting }]
-                && (await ListAsync("web")).Count(static t => t.Status.State == TaskState.Ready) == 3);
+        await cluster.Client.Services.CreateAsync(
+            ServiceBuilder
+                .Replicated("database")
+                .Image(PrivateEngine.Image)
+                .Change(spec =>
+                {
+                    spec.Task.Container.Mounts.Add(
+                        new Mount
+                        {
+                            Type = Mount.Types.Type.Bind,
+                            Source = _place.FullName,
+                            Target = "/place",
+                        }
+                    );
+                    spec.Task.Container.Healthcheck = new HealthConfig
+                    {
+                        Test = { "CMD", "test", "-e", "/place/healthy" },
+                        Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
+                        Retries = 10_000,
+                    };
+                })
+        );
+        await Eventually.TrueAsync("the database starts, and the containers of the other service are prepared", async () =>
+            await ListAsync("database") is [{ Status.State: TaskState.Starting }]
+            && (await ListAsync("web")).Count(static t => t.Status.State == TaskState.Ready) == 3
+        );
 
         await File.WriteAllTextAsync(Path.Combine(_place.FullName, "healthy"), "yes", TestContext.Current.CancellationToken);
 

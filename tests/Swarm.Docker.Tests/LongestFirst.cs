@@ -11,14 +11,25 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
-        nameof(DockerClients.Tests.Replay.CaptureReplayTests), nameof(EngineFailureRolloutTests), nameof(EngineFailureCrowdTests),
-        BehaviourCluster.Name, nameof(MeshTourTests), nameof(ReadmeTourTests),
-        nameof(Conformance.ConformanceTests), nameof(ReadmeStepsTests), nameof(HostClockTests),
+        nameof(DockerClients.Tests.Replay.CaptureReplayTests),
+        nameof(EngineFailureRolloutTests),
+        nameof(EngineFailureCrowdTests),
+        BehaviourCluster.Name,
+        nameof(MeshTourTests),
+        nameof(ReadmeTourTests),
+        nameof(Conformance.ConformanceTests),
+        nameof(ReadmeStepsTests),
+        nameof(HostClockTests),
         nameof(Networks.NetworkedClusterTests),
     ];
 
     public IReadOnlyCollection<TTestCollection> OrderTestCollections<TTestCollection>(IReadOnlyCollection<TTestCollection> testCollections)
         where TTestCollection : ITestCollection =>
-        [.. testCollections.OrderBy(static c =>
-            Array.FindIndex(Longest, name => c.TestCollectionDisplayName.Contains(name, StringComparison.Ordinal)) is var at and >= 0 ? at : Longest.Length)];
+        [
+            .. testCollections.OrderBy(static c =>
+                Array.FindIndex(Longest, name => c.TestCollectionDisplayName.Contains(name, StringComparison.Ordinal)) is var at and >= 0
+                    ? at
+                    : Longest.Length
+            ),
+        ];
 }

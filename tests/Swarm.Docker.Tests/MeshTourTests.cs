@@ -12,11 +12,18 @@ public sealed class MeshTourTests
         // Other tests run at the same time. So the load is lower than in the demonstration, and responses can take longer.
         var environment = new Dictionary<string, string>
         {
-            ["SWARM_MESH_RATE"] = "50", ["SWARM_MESH_REPLICAS"] = "7", ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}",
+            ["SWARM_MESH_RATE"] = "50",
+            ["SWARM_MESH_REPLICAS"] = "7",
+            ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}",
         };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "run.sh"), environment, "--mesh", "--once", "--no-compile");
+            Path.Combine(Tool.Root, "run.sh"),
+            environment,
+            "--mesh",
+            "--once",
+            "--no-compile"
+        );
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps succeeded", tour.Output, StringComparison.Ordinal);

@@ -24,13 +24,24 @@ public sealed class PageCommandTests : IAsyncLifetime
     {
         _engine = await PrivateEngine.StartAsync(cancellationToken: TestContext.Current.CancellationToken);
         _node = NodeProcess.Start(
-            "--state-dir", Path.Combine(_directory, "node"), "--hostname", "node-1", "--engine-addr", _engine.Endpoint.OriginalString,
-            "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", Socket,
-            "--generic-node-resources", "fuse=/dev/fuse,license=3");
+            "--state-dir",
+            Path.Combine(_directory, "node"),
+            "--hostname",
+            "node-1",
+            "--engine-addr",
+            _engine.Endpoint.OriginalString,
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
+            "--listen-control-api",
+            Socket,
+            "--generic-node-resources",
+            "fuse=/dev/fuse,license=3"
+        );
         await Eventually.TrueAsync(
             "the node is READY, with its name",
             async () => (await Swarmctl.RunAsync(Socket, "node", "ls")).Rows.Any(static r => r is [_, _, "ACCEPTED", "READY", ..]),
-            () => Task.FromResult(_node.Output));
+            () => Task.FromResult(_node.Output)
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -56,16 +67,14 @@ public sealed class PageCommandTests : IAsyncLifetime
         string script = DocumentedPage.CreateScript(page, directory, [.. Images.Select(static image => (image, PrivateEngine.Image))]);
         string file = Path.Combine(directory, "commands.sh");
         await File.WriteAllTextAsync(file, script, TestContext.Current.CancellationToken);
-        var environment = new Dictionary<string, string>
-        {
-            ["SWARM_SOCKET"] = Socket,
-            ["DOCKER_HOST"] = _engine!.Endpoint.OriginalString,
-        };
+        var environment = new Dictionary<string, string> { ["SWARM_SOCKET"] = Socket, ["DOCKER_HOST"] = _engine!.Endpoint.OriginalString };
 
         ToolResult result = await Tool.RunLongProgramAsync("bash", environment, file);
 
         Assert.True(
-            result.ExitCode == 0, $"{page} ended with exit code {result.ExitCode}\n{result.Output}\n{result.Error}\n{_node!.Output}");
+            result.ExitCode == 0,
+            $"{page} ended with exit code {result.ExitCode}\n{result.Output}\n{result.Error}\n{_node!.Output}"
+        );
     }
 
     [Fact]
@@ -76,7 +85,11 @@ public sealed class PageCommandTests : IAsyncLifetime
         (await Tool.RunProgramAsync("docker", environment, "save", "--output", archive, PrivateEngine.Image)).Succeeded();
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/client.md", "Images.LoadFileAsync", ("/var/run/swarmd.sock", Socket), ("shop.tar", archive));
+            "docs/client.md",
+            "Images.LoadFileAsync",
+            ("/var/run/swarmd.sock", Socket),
+            ("shop.tar", archive)
+        );
 
         Assert.EndsWith(": has the image", printed.Trim(), StringComparison.Ordinal);
     }

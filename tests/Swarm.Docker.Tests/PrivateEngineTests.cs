@@ -24,7 +24,16 @@ public sealed class PrivateEngineTests
         Assert.Equal("two", (await second.System.GetSystemInfoAsync(Cancel)).Name);
         Assert.Empty(await second.Containers.ListContainersAsync(new() { All = true }, Cancel));
         var page = await one.InNetworkAsync(
-            Cancel, "curl", "-s", "--retry", $"{TestLimits.HangSeconds}", "--retry-connrefused", "--retry-delay", "1", "http://127.0.0.1/");
+            Cancel,
+            "curl",
+            "-s",
+            "--retry",
+            $"{TestLimits.HangSeconds}",
+            "--retry-connrefused",
+            "--retry-delay",
+            "1",
+            "http://127.0.0.1/"
+        );
         Assert.Equal("container one\n", page.Output);
         Assert.NotEqual(0, (await two.InNetworkAsync(Cancel, "curl", "-s", "http://127.0.0.1/")).ExitCode);
     }
@@ -67,7 +76,15 @@ public sealed class PrivateEngineTests
         await engine.PauseAsync(Cancel);
         var ping = client.System.PingAsync(Cancel);
         var within = engine.InNetworkAsync(
-            Cancel, "curl", "-s", "--max-time", "1", "--unix-socket", engine.Endpoint.AbsolutePath, "http://engine/_ping");
+            Cancel,
+            "curl",
+            "-s",
+            "--max-time",
+            "1",
+            "--unix-socket",
+            engine.Endpoint.AbsolutePath,
+            "http://engine/_ping"
+        );
         Assert.Equal(28, (await within).ExitCode);
         Assert.False(ping.IsCompleted, ping.Exception?.ToString() ?? "it answered");
         await engine.ResumeAsync(Cancel);
@@ -89,8 +106,9 @@ public sealed class PrivateEngineTests
     [Fact]
     public async Task StartAsync_StorageThatDoesNotWork_FailsWithTheEnginesReason()
     {
-        var failed = await Assert.ThrowsAsync<PrivateEngineException>(
-            () => PrivateEngine.StartAsync(new() { StorageDriver = "none-such" }, Cancel));
+        var failed = await Assert.ThrowsAsync<PrivateEngineException>(() =>
+            PrivateEngine.StartAsync(new() { StorageDriver = "none-such" }, Cancel)
+        );
 
         Assert.Contains("none-such", failed.Message, StringComparison.Ordinal);
     }
@@ -117,11 +135,12 @@ public sealed class PrivateEngineTests
     {
         // This shell represents a test run. It starts an engine in the same way as the library, and is then killed.
         var script = Path.Combine(Root(), "eng", "engine.sh");
-        using var run = Process.Start(new ProcessStartInfo(
-            "bash", ["-c", $"(echo start; sleep 1d) | '{script}' --commanded & exec sleep 1d"])
-        {
-            RedirectStandardOutput = true,
-        })!;
+        using var run = Process.Start(
+            new ProcessStartInfo("bash", ["-c", $"(echo start; sleep 1d) | '{script}' --commanded & exec sleep 1d"])
+            {
+                RedirectStandardOutput = true,
+            }
+        )!;
         var root = (await run.StandardOutput.ReadLineAsync(Cancel))!["root ".Length..];
         Assert.Equal("ok", await run.StandardOutput.ReadLineAsync(Cancel));
 
@@ -147,7 +166,8 @@ public sealed class PrivateEngineTests
                 Cmd = command ?? [],
                 HostConfig = new HostConfig { NetworkMode = host ? "host" : "none" },
             },
-            Cancel);
+            Cancel
+        );
         await client.Containers.StartContainerAsync(made.ID, new ContainerStartParameters(), Cancel);
         return made.ID;
     }
@@ -156,7 +176,8 @@ public sealed class PrivateEngineTests
         Directory.GetDirectories(
             "/sys/fs/cgroup",
             Path.GetFileName(engine.Root),
-            new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 2 });
+            new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 2 }
+        );
 
     private static string Root()
     {

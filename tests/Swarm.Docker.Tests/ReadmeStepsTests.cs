@@ -17,7 +17,8 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     public async Task QuickStart_WithContainers_EndsWithFiveReplicas_AndNothingRunsOn()
     {
         using var shell = new DocumentedShell();
-        string steps = DocumentedShell.QuickStart()
+        string steps = DocumentedShell
+            .QuickStart()
             .Replace(" --executor process", "", StringComparison.Ordinal)
             .Replace("--runtime process sleep infinity", PrivateEngine.Image, StringComparison.Ordinal);
         Assert.DoesNotContain("process", steps, StringComparison.Ordinal);
@@ -26,7 +27,9 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
 
         Assert.True(done.ExitCode == 0, done.Output + done.Error);
         Assert.Equal(
-            5, done.Lines.Count(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal)));
+            5,
+            done.Lines.Count(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal))
+        );
         Assert.Contains("demo: 5/5 running", done.Output, StringComparison.Ordinal);
         Assert.Equal(["bin", "commands.sh"], Directory.GetFileSystemEntries(shell.Directory).Select(Path.GetFileName).Order());
         Assert.Empty(await on.Others.Containers.ListContainersAsync(new ContainersListParameters(), Cancel));
@@ -59,8 +62,13 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
         string engine = Environment["DOCKER_HOST"];
 
         string several = await DocumentedCode.RunAsync(
-            "docs/executors.md", "AddSwarmNode", ("/var/lib/app", home), (Endpoint, engine), ("nginx:alpine", PrivateEngine.Image),
-            ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"));
+            "docs/executors.md",
+            "AddSwarmNode",
+            ("/var/lib/app", home),
+            (Endpoint, engine),
+            ("nginx:alpine", PrivateEngine.Image),
+            ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}")
+        );
         string one = await DocumentedCode.RunAsync("docs/executors.md", "new DockerExecutor(", (Endpoint, engine));
 
         Assert.Equal("web 2/2\nsleeper 2/2\nreport 2/2\n", several);
@@ -77,9 +85,13 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
             "src/Swarm.Runtime.Docker/README.md",
             "controller.StartAsync()",
             ("new DockerExecutorOptions {", $"new DockerExecutorOptions {{ Endpoint = new Uri(\"{Environment["DOCKER_HOST"]}\"),"),
-            ("nginx:1.29", PrivateEngine.Image));
+            ("nginx:1.29", PrivateEngine.Image)
+        );
 
-        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(new ContainersListParameters { All = true }, Cancel);
+        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(
+            new ContainersListParameters { All = true },
+            Cancel
+        );
         Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("my-node"));
     }
 

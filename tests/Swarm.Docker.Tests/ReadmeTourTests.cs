@@ -24,7 +24,12 @@ public sealed class ReadmeTourTests
         };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "run.sh"), environment, "--docker", "--once", "--no-compile");
+            Path.Combine(Tool.Root, "run.sh"),
+            environment,
+            "--docker",
+            "--once",
+            "--no-compile"
+        );
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps converged", tour.Output, StringComparison.Ordinal);

@@ -25,10 +25,22 @@ public sealed class RegistryTests : IAsyncLifetime
         _registry = await BadInputRegistry.StartAsync(_engine, Port, locked: true);
         string login = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{BadInputRegistry.User}:{BadInputRegistry.Password}"));
         await File.WriteAllTextAsync(
-            Path.Combine(_directory, "config.json"), $$"""{"auths": {"{{_registry.Address}}": {"auth": "{{login}}"} } }""", Cancel);
+            Path.Combine(_directory, "config.json"),
+            $$"""{"auths": {"{{_registry.Address}}": {"auth": "{{login}}"} } }""",
+            Cancel
+        );
         _node = NodeProcess.Start(
-            "--state-dir", Path.Combine(_directory, "node"), "--hostname", "node-1", "--engine-addr", _engine.Endpoint.OriginalString,
-            "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", Socket);
+            "--state-dir",
+            Path.Combine(_directory, "node"),
+            "--hostname",
+            "node-1",
+            "--engine-addr",
+            _engine.Endpoint.OriginalString,
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
+            "--listen-control-api",
+            Socket
+        );
         await UntilAsync("node ls", " READY ");
     }
 
@@ -61,7 +73,14 @@ public sealed class RegistryTests : IAsyncLifetime
         string running = await UntilAsync("service inspect api", " 1/1");
         Assert.Contains($"{_registry.Address}/app:1@sha256:", running, StringComparison.Ordinal);
 
-        ToolResult updated = await RunAsync("service", "update", "api", "--image", _registry.Address + "/app:missing", "--with-registry-auth");
+        ToolResult updated = await RunAsync(
+            "service",
+            "update",
+            "api",
+            "--image",
+            _registry.Address + "/app:missing",
+            "--with-registry-auth"
+        );
         Assert.Contains("has no image", updated.Error, StringComparison.Ordinal);
         string paused = await UntilAsync("service inspect api", "PAUSED");
 
@@ -82,7 +101,8 @@ public sealed class RegistryTests : IAsyncLifetime
         await Eventually.TrueAsync(
             $"'{command}' prints '{text}'",
             async () => (output = (await Swarmctl.RunAsync(Socket, command.Split(' '))).Output).Contains(text, StringComparison.Ordinal),
-            () => Task.FromResult($"{output}\n{_node!.Output}"));
+            () => Task.FromResult($"{output}\n{_node!.Output}")
+        );
         return output;
     }
 }

@@ -27,10 +27,30 @@ public sealed class SecretDriverTests : IDisposable
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
         (await cluster.CtlAsync("secret", "create", "password", "--driver", _name)).Succeeded();
 
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "import", "--mode", "replicated-job", "--replicas", "2", "--runtime", "process",
-            "--secret", "password", "--env", """PASSWORD={{secret "password"}}""",
-            "--command", "sh", "--args=-c", "--args", "echo \"part $SWARM_TASK_SLOT has the password $PASSWORD\"", "--wait")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "import",
+                "--mode",
+                "replicated-job",
+                "--replicas",
+                "2",
+                "--runtime",
+                "process",
+                "--secret",
+                "password",
+                "--env",
+                """PASSWORD={{secret "password"}}""",
+                "--command",
+                "sh",
+                "--args=-c",
+                "--args",
+                "echo \"part $SWARM_TASK_SLOT has the password $PASSWORD\"",
+                "--wait"
+            )
+        ).Succeeded();
 
         string log = "";
         await cluster.WaitUntilAsync("both tasks have their own password", async () =>
@@ -61,7 +81,9 @@ public sealed class SecretDriverTests : IDisposable
             using var reader = new StreamReader(context.Request.Body);
             string body = await reader.ReadToEndAsync(context.RequestAborted);
             await context.Response.WriteAsync(
-                context.Request.Path == "/Plugin.Activate" ? """{"Implements":["secretprovider"]}""" : GetSecret(body), context.RequestAborted);
+                context.Request.Path == "/Plugin.Activate" ? """{"Implements":["secretprovider"]}""" : GetSecret(body),
+                context.RequestAborted
+            );
         });
         await app.StartAsync(TestContext.Current.CancellationToken);
         return app;

@@ -39,15 +39,14 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
     public async Task StartNodeAsync(string name, params string[] runtimes)
     {
         HostApplicationBuilder host = Host.CreateEmptyApplicationBuilder(null);
-        ISwarmBuilder node = host.Services
-            .AddSwarmNode(o =>
-            {
-                o.Hostname = name;
-                o.StateDirectory = Path.Combine(_home, name);
-                o.Listen = _manager;
-                o.JoinFile = Path.Combine(_home, "cluster.join");
-                o.FirstNode = "one";
-            });
+        ISwarmBuilder node = host.Services.AddSwarmNode(o =>
+        {
+            o.Hostname = name;
+            o.StateDirectory = Path.Combine(_home, name);
+            o.Listen = _manager;
+            o.JoinFile = Path.Combine(_home, "cluster.join");
+            o.FirstNode = "one";
+        });
         foreach (string runtime in runtimes)
         {
             Use(node, name, runtime);
@@ -65,23 +64,35 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
         HashSet<string> ids = [.. tasks.Where(t => t.ServiceAnnotations.Name == service).Select(t => t.Id)];
         IEnumerable<string> nodes =
         [
-            .. TaskProcess.AllUnder(_home).Where(p => ids.Contains(p.TaskId)).Select(
-                p => p.TaskDirectory[(_home.Length + 1)..].Split('/')[0]),
+            .. TaskProcess
+                .AllUnder(_home)
+                .Where(p => ids.Contains(p.TaskId))
+                .Select(p => p.TaskDirectory[(_home.Length + 1)..].Split('/')[0]),
             .. _inProcess.Where(t => ids.Contains(t.Key)).Select(t => t.Value),
-            .. Directory.GetDirectories(_home, "live", SearchOption.AllDirectories).SelectMany(Directory.GetDirectories)
-                .Where(d => ids.Contains(Path.GetFileName(d))).Select(d => d[(_home.Length + 1)..].Split('/')[0]),
+            .. Directory
+                .GetDirectories(_home, "live", SearchOption.AllDirectories)
+                .SelectMany(Directory.GetDirectories)
+                .Where(d => ids.Contains(Path.GetFileName(d)))
+                .Select(d => d[(_home.Length + 1)..].Split('/')[0]),
             .. await ContainersAsync(ids),
         ];
         return string.Join(' ', nodes.CountBy(n => n).OrderBy(n => n.Key, StringComparer.Ordinal).Select(n => $"{n.Key}:{n.Value}"));
     }
 
     /// <summary>Waits until <see cref="RunningAsync"/> returns the given text.</summary>
-    public async Task UntilRunsAsync(string service, string where) => await Eventually.TrueAsync(
-        $"{service} runs on {where}",
-        async () => await RunningAsync(service) == where,
-        async () => $"it runs on {await RunningAsync(service)}\n" + string.Join('\n', (await Client.Tasks.ListAsync(
-            cancellationToken: Cancel))
-            .Select(t => $"{t.ServiceAnnotations.Name}.{t.Slot} {t.DesiredState} {t.Status.State} {t.Status.Message} {t.Status.Err}")));
+    public async Task UntilRunsAsync(string service, string where) =>
+        await Eventually.TrueAsync(
+            $"{service} runs on {where}",
+            async () => await RunningAsync(service) == where,
+            async () =>
+                $"it runs on {await RunningAsync(service)}\n"
+                + string.Join(
+                    '\n',
+                    (await Client.Tasks.ListAsync(cancellationToken: Cancel)).Select(t =>
+                        $"{t.ServiceAnnotations.Name}.{t.Slot} {t.DesiredState} {t.Status.State} {t.Status.Message} {t.Status.Err}"
+                    )
+                )
+        );
 
     /// <summary>Creates a folder that contains a page.</summary>
     public string MakeFolder()
@@ -125,17 +136,17 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
                 break;
             case RuntimePlugins.InProcess:
                 node.UseInProcessExecutor(work => work.Register("worker", async (context, stop) =>
-                {
-                    _inProcess[context.Task.Id] = name;
-                    try
                     {
-                        await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
-                    }
-                    finally
-                    {
-                        _inProcess.TryRemove(context.Task.Id, out _);
-                    }
-                }));
+                        _inProcess[context.Task.Id] = name;
+                        try
+                        {
+                            await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+                        }
+                        finally
+                        {
+                            _inProcess.TryRemove(context.Task.Id, out _);
+                        }
+                    }));
                 break;
             default:
                 node.UseExecutor(_ => new FolderExecutor.FolderExecutor(Path.Combine(_home, name, "folders")));

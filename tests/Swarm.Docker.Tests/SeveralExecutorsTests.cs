@@ -33,7 +33,8 @@ public sealed class SeveralExecutorsTests
         await cluster.StartNodeAsync("two", "docker", "process", "inproc");
         await cluster.StartNodeAsync("three", "process", "inproc");
         await Eventually.TrueAsync("three nodes are READY", async () =>
-            (await cluster.Client.Nodes.ListAsync()).Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 3);
+            (await cluster.Client.Nodes.ListAsync()).Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 3
+        );
         Assert.Equal(["one: docker inproc process", "three: inproc process", "two: docker inproc process"], await RuntimesAsync(cluster));
 
         // The node without an engine gets no containers. All nodes get the other tasks.
@@ -55,7 +56,8 @@ public sealed class SeveralExecutorsTests
         Service pinned = await CreateAsync(cluster, "pinned", Containers, 1, "node.hostname==three");
         Assert.Equal(
             "no suitable node (scheduling constraints not satisfied on 2 nodes; missing plugin on 1 node: no executor for runtime docker)",
-            (await WaitingAsync(cluster, pinned)).Status.Err);
+            (await WaitingAsync(cluster, pinned)).Status.Err
+        );
         await cluster.StartNodeAsync("four", "folder");
         await cluster.UntilRunsAsync("folders", "four:1");
 
@@ -69,12 +71,21 @@ public sealed class SeveralExecutorsTests
     }
 
     private static async Task<Service> CreateAsync(
-        SeveralExecutorsCluster cluster, string name, TaskSpec task, ulong? replicas, params string[] constraints)
+        SeveralExecutorsCluster cluster,
+        string name,
+        TaskSpec task,
+        ulong? replicas,
+        params string[] constraints
+    )
     {
         task = task.Clone();
         task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, Delay = new Duration() };
         task.Placement = new Placement { Constraints = { constraints } };
-        var spec = new ServiceSpec { Annotations = new Annotations { Name = name }, Task = task };
+        var spec = new ServiceSpec
+        {
+            Annotations = new Annotations { Name = name },
+            Task = task,
+        };
         if (replicas is { } count)
         {
             spec.Replicated = new ReplicatedService { Replicas = count };
@@ -100,11 +111,17 @@ public sealed class SeveralExecutorsTests
     }
 
     private static async Task<string[]> RuntimesAsync(SeveralExecutorsCluster cluster) =>
-    [
-        .. (await cluster.Client.Nodes.ListAsync())
-            .Select(n => $"{n.Description.Hostname}: " + string.Join(
-                ' ', n.Description.Engine.Plugins.Where(p => p.Type == RuntimePlugins.PluginType).Select(p => p.Name).Order(
-                    StringComparer.Ordinal)))
-            .Order(StringComparer.Ordinal),
-    ];
+        [
+            .. (await cluster.Client.Nodes.ListAsync())
+                .Select(n =>
+                    $"{n.Description.Hostname}: "
+                    + string.Join(
+                        ' ',
+                        n.Description.Engine.Plugins.Where(p => p.Type == RuntimePlugins.PluginType)
+                            .Select(p => p.Name)
+                            .Order(StringComparer.Ordinal)
+                    )
+                )
+                .Order(StringComparer.Ordinal),
+        ];
 }

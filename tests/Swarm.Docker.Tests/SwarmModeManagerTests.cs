@@ -76,7 +76,10 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         // If the engine leads, it first transfers its leadership to our manager. Then our manager removes the engine from the Raft group.
         await Theirs.SetRoleAsync("theirs", "worker");
         await Eventually.TrueAsync(
-            "ours leads alone", async () => (await NodesAsync(Ours)) == "ours Manager leads, theirs Worker", state: LogAsync);
+            "ours leads alone",
+            async () => (await NodesAsync(Ours)) == "ours Manager leads, theirs Worker",
+            state: LogAsync
+        );
         await CreateAsync("c");
     }
 
@@ -108,7 +111,8 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         Cluster cluster = await Ours.Clusters.UpdateAsync(
             (await Ours.Clusters.ListAsync(cancellationToken: Cancel)).Single().Id,
             static spec => (spec.Raft.SnapshotInterval, spec.Raft.LogEntriesForSlowFollowers) = (EngineSwarm.SnapshotInterval, 1),
-            cancellationToken: Cancel);
+            cancellationToken: Cancel
+        );
         string[] names = [.. Enumerable.Range(10, 4 * EngineSwarm.SnapshotInterval).Select(static n => $"s{n}")];
         foreach (string name in names)
         {
@@ -141,9 +145,13 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         {
             await CreateAsync(client, "password");
             await client.Services.CreateAsync(
-                Specs.ServiceBuilder.Replicated("web", replicas: 0).Image(PrivateEngine.Image).Container(static c => c.Secret("password"))
+                Specs
+                    .ServiceBuilder.Replicated("web", replicas: 0)
+                    .Image(PrivateEngine.Image)
+                    .Container(static c => c.Secret("password"))
                     .FollowSecret("password"),
-                Cancel);
+                Cancel
+            );
             await client.Secrets.CreateVersionAsync("password", ByteString.CopyFromUtf8("next"), Cancel);
             Assert.Equal("password", await FindSecretOfServiceAsync(client));
         }
@@ -152,7 +160,10 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         await HasAsync("password password.v2");
         await Theirs.SetRoleAsync("theirs", "worker");
         await Eventually.TrueAsync(
-            "the service uses the new version", async () => await FindSecretOfServiceAsync(Ours) == "password.v2", state: LogAsync);
+            "the service uses the new version",
+            async () => await FindSecretOfServiceAsync(Ours) == "password.v2",
+            state: LogAsync
+        );
     }
 
     [Fact(Timeout = TestLimits.LongRunSeconds * 1000)]
@@ -173,9 +184,14 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         await _engine!.KillAsync(Cancel);
         await Eventually.TrueAsync(
             "a manager of ours leads",
-            async () => (await NodesAsync(Ours)).Split(", ").Any(
-                static node => node.StartsWith("ours", StringComparison.Ordinal) && node.EndsWith(" leads", StringComparison.Ordinal)),
-            state: LogAsync);
+            async () =>
+                (await NodesAsync(Ours))
+                    .Split(", ")
+                    .Any(static node =>
+                        node.StartsWith("ours", StringComparison.Ordinal) && node.EndsWith(" leads", StringComparison.Ordinal)
+                    ),
+            state: LogAsync
+        );
         await CreateAsync("a");
 
         await _engine.StartAgainAsync(Cancel);
@@ -212,10 +228,19 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
 
     private void StartNode(string name, string address, params string[] join)
     {
-        string[] command = _engine!.CommandInNetwork(
-        [
-            Tool.Path("swarmd"), "--state-dir", StateOf(name), "--hostname", name, "--executor", "process",
-            "--listen-remote-api", address, "--listen-control-api", SocketOf(name), .. join,
+        string[] command = _engine!.CommandInNetwork([
+            Tool.Path("swarmd"),
+            "--state-dir",
+            StateOf(name),
+            "--hostname",
+            name,
+            "--executor",
+            "process",
+            "--listen-remote-api",
+            address,
+            "--listen-control-api",
+            SocketOf(name),
+            .. join,
         ]);
         _ours.Add(NodeProcess.StartProgram(command[0], [], command[1..]));
     }
@@ -226,28 +251,49 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
 
     // Our manager logs this line after the other manager has confirmed the snapshot. This can be later than the first result of the other
     // manager.
-    private Task SaysAsync(string text) => Eventually.TrueAsync(
-        $"ours says '{text}'", () => Task.FromResult(_ours[0].Output.Contains(text, StringComparison.Ordinal)), state: LogAsync);
+    private Task SaysAsync(string text) =>
+        Eventually.TrueAsync(
+            $"ours says '{text}'",
+            () => Task.FromResult(_ours[0].Output.Contains(text, StringComparison.Ordinal)),
+            state: LogAsync
+        );
 
-    private Task RespondsAsync(SwarmClient client) => Eventually.TrueAsync(
-        "the new manager responds", async () => (await NodesAsync(client)).Length > 0, state: LogAsync);
+    private Task RespondsAsync(SwarmClient client) =>
+        Eventually.TrueAsync("the new manager responds", async () => (await NodesAsync(client)).Length > 0, state: LogAsync);
 
     private Task CreateAsync(string name) => CreateAsync(Ours, name);
 
-    private static Task CreateAsync(SwarmClient client, string name) => client.Secrets.CreateAsync(
-        new SecretSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(name) }, Cancel);
+    private static Task CreateAsync(SwarmClient client, string name) =>
+        client.Secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Data = ByteString.CopyFromUtf8(name),
+            },
+            Cancel
+        );
 
-    private Task HasAsync(string secrets) => Eventually.TrueAsync(
-        $"ours has the secrets {secrets}",
-        async () => string.Join(' ', (await Ours.Secrets.ListAsync(cancellationToken: Cancel)).Select(static s => s.Spec.Annotations.Name).Order()) == secrets,
-        state: LogAsync);
+    private Task HasAsync(string secrets) =>
+        Eventually.TrueAsync(
+            $"ours has the secrets {secrets}",
+            async () =>
+                string.Join(
+                    ' ',
+                    (await Ours.Secrets.ListAsync(cancellationToken: Cancel)).Select(static s => s.Spec.Annotations.Name).Order()
+                ) == secrets,
+            state: LogAsync
+        );
 
     private static async Task<string> NodesAsync(SwarmClient client)
     {
         try
         {
-            return string.Join(", ", (await client.Nodes.ListAsync(cancellationToken: Cancel))
-                .Select(static n => $"{n.Description?.Hostname} {n.Role}{(n.ManagerStatus is { Leader: true } ? " leads" : "")}").Order());
+            return string.Join(
+                ", ",
+                (await client.Nodes.ListAsync(cancellationToken: Cancel))
+                    .Select(static n => $"{n.Description?.Hostname} {n.Role}{(n.ManagerStatus is { Leader: true } ? " leads" : "")}")
+                    .Order()
+            );
         }
         catch (Core.SwarmException)
         {
@@ -256,8 +302,8 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         }
     }
 
-    private string Log() => string.Join(
-        '\n', [.. _ours.Select(static node => node.Output), File.ReadAllText(Path.Combine(_engine!.Root, "dockerd.log"))]);
+    private string Log() =>
+        string.Join('\n', [.. _ours.Select(static node => node.Output), File.ReadAllText(Path.Combine(_engine!.Root, "dockerd.log"))]);
 
     private Task<string> LogAsync() => Task.FromResult(Log());
 }

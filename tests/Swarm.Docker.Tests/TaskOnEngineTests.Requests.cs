@@ -66,13 +66,15 @@ public sealed partial class TaskOnEngineTests
         Assert.Null(await ((ITaskUsageSource)task).MeasureAsync(Cancel));
     }
 
-    private static Task<ITaskExec> ExecAsync(ITaskController task, string script, bool terminal) => ((ITaskExecSource)task).StartExecAsync(
-        new ExecStart
-        {
-            Command = { "sh", "-c", script },
-            TerminalSize = terminal ? new TerminalSize { Rows = 24, Columns = 80 } : null,
-        },
-        Cancel);
+    private static Task<ITaskExec> ExecAsync(ITaskController task, string script, bool terminal) =>
+        ((ITaskExecSource)task).StartExecAsync(
+            new ExecStart
+            {
+                Command = { "sh", "-c", script },
+                TerminalSize = terminal ? new TerminalSize { Rows = 24, Columns = 80 } : null,
+            },
+            Cancel
+        );
 
     private static async Task<string> ReadAsync(ITaskExec exec)
     {

@@ -17,8 +17,7 @@ public sealed partial class TaskOnEngineTests
     public async Task Task_RightsAndLimits_ApplyInside()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        const string Program =
-            """
+        const string Program = """
             case " $(id -G) " in *' 1234 '*) echo group ;; esac
             test -t 1 && echo terminal
             cat /proc/1/comm /proc/sys/net/core/somaxconn
@@ -29,35 +28,54 @@ public sealed partial class TaskOnEngineTests
             mkdir /denied 2>&1 | grep -o 'Operation not permitted'
             """;
         ITaskController task = on.Controller(EngineUnderTest.TaskOf("task1", static c =>
-        {
-            c.Command.Add(["sh", "-c", Program]);
-            c.Groups.Add("1234");
-            c.Tty = true;
-            c.Init = true;
-            c.Sysctls["net.core.somaxconn"] = "512";
-            c.Ulimits.Add(new Api.ContainerSpec.Types.Ulimit { Name = "nofile", Soft = 1024, Hard = 1024 });
-            c.Hosts.Add("10.0.0.5 cache");
-            c.DnsConfig = new Api.ContainerSpec.Types.DNSConfig { Nameservers = { "10.0.0.9" }, Search = { "example.test" } };
-            c.CapabilityDrop.Add("ALL");
-            c.CapabilityAdd.Add("CAP_NET_ADMIN");
-            c.Privileges = new Api.Privileges
             {
-                NoNewPrivileges = true,
-                Seccomp = new Api.Privileges.Types.SeccompOpts
+                c.Command.Add(["sh", "-c", Program]);
+                c.Groups.Add("1234");
+                c.Tty = true;
+                c.Init = true;
+                c.Sysctls["net.core.somaxconn"] = "512";
+                c.Ulimits.Add(
+                    new Api.ContainerSpec.Types.Ulimit
+                    {
+                        Name = "nofile",
+                        Soft = 1024,
+                        Hard = 1024,
+                    }
+                );
+                c.Hosts.Add("10.0.0.5 cache");
+                c.DnsConfig = new Api.ContainerSpec.Types.DNSConfig { Nameservers = { "10.0.0.9" }, Search = { "example.test" } };
+                c.CapabilityDrop.Add("ALL");
+                c.CapabilityAdd.Add("CAP_NET_ADMIN");
+                c.Privileges = new Api.Privileges
                 {
-                    Mode = SeccompMode.Custom,
-                    Profile = ByteString.CopyFromUtf8(
-                        """{"defaultAction":"SCMP_ACT_ALLOW","syscalls":[{"names":["mkdir","mkdirat"],"action":"SCMP_ACT_ERRNO"}]}"""),
-                },
-            };
-        }));
+                    NoNewPrivileges = true,
+                    Seccomp = new Api.Privileges.Types.SeccompOpts
+                    {
+                        Mode = SeccompMode.Custom,
+                        Profile = ByteString.CopyFromUtf8(
+                            """{"defaultAction":"SCMP_ACT_ALLOW","syscalls":[{"names":["mkdir","mkdirat"],"action":"SCMP_ACT_ERRNO"}]}"""
+                        ),
+                    },
+                };
+            }));
 
         Assert.Equal(
             [
-                "group", "terminal", "docker-init", "512", "1024", "1", "nameserver 10.0.0.9", "search example.test",
-                "CapBnd: 0000000000001000", "NoNewPrivs: 1", "Seccomp: 2", "Operation not permitted",
+                "group",
+                "terminal",
+                "docker-init",
+                "512",
+                "1024",
+                "1",
+                "nameserver 10.0.0.9",
+                "search example.test",
+                "CapBnd: 0000000000001000",
+                "NoNewPrivs: 1",
+                "Seccomp: 2",
+                "Operation not permitted",
             ],
-            await RunToEndAsync(task));
+            await RunToEndAsync(task)
+        );
     }
 
     // Without AppArmor in the kernel, the engine stores the profile and ignores it. With AppArmor, it needs the profile only at the start.
@@ -78,12 +96,34 @@ public sealed partial class TaskOnEngineTests
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
         ClusterTask specified = EngineUnderTest.TaskOf("task1", static c =>
         {
-            c.Command.Add(["sh", "-c", "test -c /dev/fuse && : <>/dev/fuse && echo reserved; test -c /disk && echo data >/disk && echo volume"]);
-            c.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Cluster, Source = "disk", Target = "/disk" });
+            c.Command.Add([
+                "sh",
+                "-c",
+                "test -c /dev/fuse && : <>/dev/fuse && echo reserved; test -c /disk && echo data >/disk && echo volume",
+            ]);
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = Api.Mount.Types.Type.Cluster,
+                    Source = "disk",
+                    Target = "/disk",
+                }
+            );
         });
         specified.AssignedGenericResources.Add(
-            new Api.GenericResource { NamedResourceSpec = new Api.NamedGenericResource { Kind = "fuse", Value = "/dev/fuse" } });
-        specified.Volumes.Add(new Api.VolumeAttachment { Id = "v1", Source = "disk", Target = "/disk" });
+            new Api.GenericResource
+            {
+                NamedResourceSpec = new Api.NamedGenericResource { Kind = "fuse", Value = "/dev/fuse" },
+            }
+        );
+        specified.Volumes.Add(
+            new Api.VolumeAttachment
+            {
+                Id = "v1",
+                Source = "disk",
+                Target = "/disk",
+            }
+        );
 
         Assert.Equal(["reserved", "volume"], await RunToEndAsync(on.Executor.CreateController(specified, new Disk())));
     }

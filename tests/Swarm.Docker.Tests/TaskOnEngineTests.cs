@@ -50,8 +50,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         await File.WriteAllTextAsync(Path.Combine(folder, "file"), "of the host\n", Cancel);
         // If /tmp of the image becomes a new volume, all users can write to it. Depending on the cgroup version, one of two files contains
         // the memory limit.
-        const string Program =
-            """
+        const string Program = """
             trap 'echo heard USR1; exit 0' USR1
             id -u
             cat /bind/file /run/secrets/own /own-config
@@ -68,14 +67,51 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
             c.User = "1234";
             c.Labels["own"] = "label";
             c.StopSignal = "USR1";
-            c.Mounts.Add(new Api.Mount { Type = MountType.Volume, Source = "own-volume", Target = "/tmp" });
-            c.Mounts.Add(new Api.Mount { Type = MountType.Bind, Source = folder, Target = "/bind", Readonly = true });
-            c.Mounts.Add(new Api.Mount { Type = MountType.Tmpfs, Target = "/memory", TmpfsOptions = new() { SizeBytes = 1 << 20 } });
-            c.Secrets.Add(new Api.SecretReference { SecretId = "s", SecretName = "s", File = Owned("own", 0x100) });
-            c.Configs.Add(new Api.ConfigReference { ConfigId = "c", ConfigName = "c", File = Owned("/own-config", 0x120) });
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Volume,
+                    Source = "own-volume",
+                    Target = "/tmp",
+                }
+            );
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Bind,
+                    Source = folder,
+                    Target = "/bind",
+                    Readonly = true,
+                }
+            );
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Tmpfs,
+                    Target = "/memory",
+                    TmpfsOptions = new() { SizeBytes = 1 << 20 },
+                }
+            );
+            c.Secrets.Add(
+                new Api.SecretReference
+                {
+                    SecretId = "s",
+                    SecretName = "s",
+                    File = Owned("own", 0x100),
+                }
+            );
+            c.Configs.Add(
+                new Api.ConfigReference
+                {
+                    ConfigId = "c",
+                    ConfigName = "c",
+                    File = Owned("/own-config", 0x120),
+                }
+            );
             c.Healthcheck = new HealthConfig
             {
-                Test = { "CMD", "test", "-e", "/memory/ready" }, Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(100)),
+                Test = { "CMD", "test", "-e", "/memory/ready" },
+                Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(100)),
                 Retries = 10_000,
             };
         });
@@ -93,15 +129,20 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
             seen.Add(Encoding.UTF8.GetString(line.Data.Span).TrimEnd());
         }
 
-        Assert.Equal(
-            ["1234", "of the host", "a secret", "a config", "1234 5 400", "1234 5 440", "tmpfs", "33554432", "heard USR1"],
-            seen);
+        Assert.Equal(["1234", "of the host", "a secret", "a config", "1234 5 400", "1234 5 440", "tmpfs", "33554432", "heard USR1"], seen);
         Assert.Equal("label", container.Config!.Labels!["own"]);
         VolumeResponse volume = await on.Others.Volumes.InspectAsync("own-volume", Cancel);
         Assert.Equal("of the task\n", await File.ReadAllTextAsync(Path.Combine(volume.Mountpoint, "kept"), Cancel));
         await task.RemoveAsync(Cancel);
 
-        static FileTarget Owned(string name, uint mode) => new() { Name = name, Uid = "1234", Gid = "5", Mode = mode };
+        static FileTarget Owned(string name, uint mode) =>
+            new()
+            {
+                Name = name,
+                Uid = "1234",
+                Gid = "5",
+                Mode = mode,
+            };
     }
 
     [Fact]
@@ -123,7 +164,10 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         Task wait = task.WaitAsync(Cancel);
 
         await on.Others.Containers.RemoveContainerAsync(
-            Assert.Single(await on.ContainersAsync()), new ContainerRemoveParameters { Force = true }, Cancel);
+            Assert.Single(await on.ContainersAsync()),
+            new ContainerRemoveParameters { Force = true },
+            Cancel
+        );
 
         Assert.Equal("container web.1.task1 was removed from outside", (await Assert.ThrowsAsync<TaskExitException>(() => wait)).Message);
 
@@ -208,7 +252,10 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         string plain = await ForeignAsync(on, "plain", []);
         // These containers have the labels of Docker's own swarm mode, and of another node of this project on the same engine.
         string swarm = await ForeignAsync(
-            on, "swarm", new() { ["com.docker.swarm.task.id"] = "task1", ["com.docker.swarm.node.id"] = "node1" });
+            on,
+            "swarm",
+            new() { ["com.docker.swarm.task.id"] = "task1", ["com.docker.swarm.node.id"] = "node1" }
+        );
         string other = await ForeignAsync(on, "other", new() { ["swarm.owner.node.id"] = "node2", ["com.docker.swarm.task.id"] = "task1" });
 
         await on.RestartExecutorAsync();
@@ -239,16 +286,33 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     private static async Task<string> ForeignAsync(EngineUnderTest on, string name, Dictionary<string, string> labels)
     {
         CreateContainerResponse made = await on.Others.Containers.CreateContainerAsync(
-            new CreateContainerParameters { Name = name, Image = PrivateEngine.Image, Labels = labels }, Cancel);
+            new CreateContainerParameters
+            {
+                Name = name,
+                Image = PrivateEngine.Image,
+                Labels = labels,
+            },
+            Cancel
+        );
         await on.Others.Containers.StartContainerAsync(made.ID, new ContainerStartParameters(), Cancel);
         return made.ID;
     }
 
     private sealed class OneOfEach : ITaskDependencies
     {
-        public Secret GetSecret(string id) => new() { Id = id, Spec = new() { Data = ByteString.CopyFromUtf8("a secret\n") } };
+        public Secret GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new() { Data = ByteString.CopyFromUtf8("a secret\n") },
+            };
 
-        public Config GetConfig(string id) => new() { Id = id, Spec = new() { Data = ByteString.CopyFromUtf8("a config\n") } };
+        public Config GetConfig(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new() { Data = ByteString.CopyFromUtf8("a config\n") },
+            };
     }
 
     /// <summary>The engine of the tests that do not stop it.</summary>

@@ -38,6 +38,7 @@ public sealed class WorkerIntroductionTests
         await Eventually.TrueAsync(
             $"engine{engine} encrypts with a newer key",
             () => Task.FromResult(member.Members.Any(m => m.IsReachable && m.Address.Equals(entry))),
-            () => Task.FromResult(string.Join('\n', member.Members) + "\n" + cluster.LogOf(engine)));
+            () => Task.FromResult(string.Join('\n', member.Members) + "\n" + cluster.LogOf(engine))
+        );
     }
 }

@@ -36,7 +36,12 @@ public static partial class DocumentedCode
         """;
 
     private static readonly Lazy<MetadataReference[]> References = new(() =>
-        [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(p => MetadataReference.CreateFromFile(p))]);
+        [
+            .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+                .Split(Path.PathSeparator)
+                .Select(p => MetadataReference.CreateFromFile(p)),
+        ]
+    );
 
     /// <summary>Gets whether a document contains C#.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
@@ -48,8 +53,11 @@ public static partial class DocumentedCode
 
     /// <summary>Compiles all C# of a document and returns the errors; empty if there are none.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
-    public static string Problems(string document) => string.Join('\n', Block().Matches(Read(document))
-        .SelectMany(m => Emit(Stream.Null, Program(m.Groups["given"].Value, m.Groups["code"].Value))));
+    public static string Problems(string document) =>
+        string.Join(
+            '\n',
+            Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(m.Groups["given"].Value, m.Groups["code"].Value)))
+        );
 
     /// <summary>Runs one block of C#.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
@@ -88,9 +96,10 @@ public static partial class DocumentedCode
                 "Documented" + Guid.NewGuid().ToString("N"),
                 sources.Append(ImplicitUsings).Select(s => CSharpSyntaxTree.ParseText(s, options)),
                 References.Value,
-                new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable))
-            .Emit(image).Diagnostics
-            .Where(d => d.Severity == DiagnosticSeverity.Error)
+                new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable)
+            )
+            .Emit(image)
+            .Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)
             .Select(d => d.ToString());
     }
 
@@ -105,7 +114,9 @@ public static partial class DocumentedCode
             .AppendJoin('\n', lines[..body])
             .AppendLine("\ninternal static class Program\n{")
             .AppendLine(given)
-            .AppendLine("private static async System.Threading.Tasks.Task Main(string[] args)\n{\nawait System.Threading.Tasks.Task.CompletedTask;")
+            .AppendLine(
+                "private static async System.Threading.Tasks.Task Main(string[] args)\n{\nawait System.Threading.Tasks.Task.CompletedTask;"
+            )
             .AppendJoin('\n', lines[body..types])
             .AppendLine("\n}") // The last line can be a comment.
             .AppendJoin('\n', lines[types..])

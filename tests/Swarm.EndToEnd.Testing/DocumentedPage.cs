@@ -37,9 +37,13 @@ public static partial class DocumentedPage
     /// <param name="kind"><c>processes</c>, <c>containers</c> or <c>engines</c>.</param>
     /// <returns>The paths, relative to the root of the repository.</returns>
     public static IReadOnlyList<string> Find(string kind) =>
-        [.. Directory.EnumerateFiles(Path.Combine(Tool.Root, "docs"), "*.md").Order(StringComparer.Ordinal)
-            .Where(file => File.ReadAllText(file).Contains($"<!-- commands: {kind} -->", StringComparison.Ordinal))
-            .Select(static file => "docs/" + Path.GetFileName(file))];
+        [
+            .. Directory
+                .EnumerateFiles(Path.Combine(Tool.Root, "docs"), "*.md")
+                .Order(StringComparer.Ordinal)
+                .Where(file => File.ReadAllText(file).Contains($"<!-- commands: {kind} -->", StringComparison.Ordinal))
+                .Select(static file => "docs/" + Path.GetFileName(file)),
+        ];
 
     /// <summary>Creates a script that runs all commands of a page.</summary>
     /// <param name="document">The path of the page, relative to the root of the repository.</param>

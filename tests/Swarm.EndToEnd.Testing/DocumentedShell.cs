@@ -22,7 +22,9 @@ public sealed partial class DocumentedShell : IDisposable
     public static string[] Blocks(string document, string heading)
     {
         string text = File.ReadAllText(Path.Combine(Tool.Root, document));
-        string chapter = Regex.Split(text, "^## ", RegexOptions.Multiline).Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
+        string chapter = Regex
+            .Split(text, "^## ", RegexOptions.Multiline)
+            .Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
         return [.. Block().Matches(chapter).Select(m => m.Groups[1].Value)];
     }
 
@@ -40,20 +42,22 @@ public sealed partial class DocumentedShell : IDisposable
     public async Task<ToolResult> RunAsync(string commands, IReadOnlyDictionary<string, string>? env = null)
     {
         string file = Path.Combine(Directory, "commands.sh");
-        await File.WriteAllTextAsync(file, $"""
+        await File.WriteAllTextAsync(
+            file,
+            $"""
             set -eu
             trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
             cd '{Directory}'
             {Localised(commands)}
-            """);
+            """
+        );
         return await Tool.RunLongProgramAsync("bash", env, file);
     }
 
     public void Dispose() => System.IO.Directory.Delete(Directory, recursive: true);
 
-    private string Localised(string commands) => commands
-        .Replace("/tmp/", Directory + "/", StringComparison.Ordinal)
-        .Replace("127.0.0.1:4242", _address, StringComparison.Ordinal);
+    private string Localised(string commands) =>
+        commands.Replace("/tmp/", Directory + "/", StringComparison.Ordinal).Replace("127.0.0.1:4242", _address, StringComparison.Ordinal);
 
     [GeneratedRegex(@"```sh\n([\s\S]*?)```")]
     private static partial Regex Block();

@@ -4,8 +4,14 @@ namespace Swarm.EndToEnd.Testing;
 /// <summary>Creates the folder <c>bin</c> with the programs that documents use.</summary>
 internal static class Launcher
 {
-    private const UnixFileMode Everybody = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupRead | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherExecute;
+    private const UnixFileMode Everybody =
+        UnixFileMode.UserRead
+        | UnixFileMode.UserWrite
+        | UnixFileMode.UserExecute
+        | UnixFileMode.GroupRead
+        | UnixFileMode.GroupExecute
+        | UnixFileMode.OtherRead
+        | UnixFileMode.OtherExecute;
 
     /// <summary>Creates the programs. Tasks can run as the user nobody, who must be able to start them.</summary>
     /// <param name="directory">The directory that gets the folder.</param>

@@ -38,9 +38,18 @@ public sealed partial class NodeProcess : IAsyncDisposable
     /// <param name="env">More environment variables.</param>
     /// <param name="args">The arguments.</param>
     public static NodeProcess StartProgram(
-        Action<Action> run, string path, IEnumerable<KeyValuePair<string, string>> env, params string[] args)
+        Action<Action> run,
+        string path,
+        IEnumerable<KeyValuePair<string, string>> env,
+        params string[] args
+    )
     {
-        var start = new ProcessStartInfo(path) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
+        var start = new ProcessStartInfo(path)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            RedirectStandardInput = true,
+        };
         foreach (string arg in args)
         {
             start.ArgumentList.Add(arg);
@@ -72,7 +81,9 @@ public sealed partial class NodeProcess : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException($"{_process.StartInfo.FileName} did not end within {TestLimits.HangSeconds} s. It printed:\n{Output}");
+            throw new TimeoutException(
+                $"{_process.StartInfo.FileName} did not end within {TestLimits.HangSeconds} s. It printed:\n{Output}"
+            );
         }
 
         return Output;

@@ -26,18 +26,46 @@ public sealed class Pebble : IAsyncDisposable
         using var root = new TestAuthority();
         using X509Certificate2 server = root.Issue("127.0.0.1");
         File.WriteAllText(TlsRoot, root.Certificate.ExportCertificatePem());
-        File.WriteAllText(PathOf("server.pem"), $"{server.ExportCertificatePem()}\n{server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}\n");
-        File.WriteAllText(PathOf("config.json"), $$"""
+        File.WriteAllText(
+            PathOf("server.pem"),
+            $"{server.ExportCertificatePem()}\n{server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}\n"
+        );
+        File.WriteAllText(
+            PathOf("config.json"),
+            $$"""
             { "pebble": {
               "listenAddress": "127.0.0.1:{{_port}}", "managementListenAddress": "127.0.0.1:{{_management}}", "httpPort": {{httpPort}},
-              "certificate": "{{PathOf("server.pem")}}", "privateKey": "{{PathOf("server.pem")}}", "certificateValidityPeriod": {{validSeconds}}
+              "certificate": "{{PathOf("server.pem")}}", "privateKey": "{{PathOf(
+                "server.pem"
+            )}}", "certificateValidityPeriod": {{validSeconds}}
             } }
-            """);
+            """
+        );
         string dns = $"127.0.0.1:{TestPorts.Take()}";
         _dns = Start(
-            "pebble-challtestsrv", "-defaultIPv4", address, "-defaultIPv6=", "-dns01", dns, "-http01=", "-https01=", "-tlsalpn01=",
-            "-management", $"127.0.0.1:{_dnsManagement}");
-        _authority = Start("env", "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=30", "pebble", "-strict", "-config", PathOf("config.json"), "-dnsserver", dns);
+            "pebble-challtestsrv",
+            "-defaultIPv4",
+            address,
+            "-defaultIPv6=",
+            "-dns01",
+            dns,
+            "-http01=",
+            "-https01=",
+            "-tlsalpn01=",
+            "-management",
+            $"127.0.0.1:{_dnsManagement}"
+        );
+        _authority = Start(
+            "env",
+            "PEBBLE_VA_NOSLEEP=1",
+            "PEBBLE_WFE_NONCEREJECT=30",
+            "pebble",
+            "-strict",
+            "-config",
+            PathOf("config.json"),
+            "-dnsserver",
+            dns
+        );
     }
 
     /// <summary>Gets the address of the authority's directory.</summary>
@@ -52,15 +80,21 @@ public sealed class Pebble : IAsyncDisposable
     public string Output => _authority.Output;
 
     /// <summary>Waits until both programs respond.</summary>
-    public Task WaitAsync() => Eventually.TrueAsync(
-        "pebble responds",
-        async () => await CurlAsync("-o", IssuingRoot, $"https://127.0.0.1:{_management}/roots/0") && await CurlAsync(Url)
-            && await CurlAsync("-d", """{"host":"none"}""", $"http://127.0.0.1:{_dnsManagement}/clear-a"),
-        () => Task.FromResult($"{_dns.Output}\n{Output}"));
+    public Task WaitAsync() =>
+        Eventually.TrueAsync(
+            "pebble responds",
+            async () =>
+                await CurlAsync("-o", IssuingRoot, $"https://127.0.0.1:{_management}/roots/0")
+                && await CurlAsync(Url)
+                && await CurlAsync("-d", """{"host":"none"}""", $"http://127.0.0.1:{_dnsManagement}/clear-a"),
+            () => Task.FromResult($"{_dns.Output}\n{Output}")
+        );
 
     /// <summary>Lets all names lead to another address.</summary>
-    public Task SetAddressAsync(string address) => Eventually.TrueAsync(
-        "the DNS server responds", () => CurlAsync("-d", $$"""{"ip":"{{address}}"}""", $"http://127.0.0.1:{_dnsManagement}/set-default-ipv4"));
+    public Task SetAddressAsync(string address) =>
+        Eventually.TrueAsync("the DNS server responds", () =>
+            CurlAsync("-d", $$"""{"ip":"{{address}}"}""", $"http://127.0.0.1:{_dnsManagement}/set-default-ipv4")
+        );
 
     public async ValueTask DisposeAsync()
     {

@@ -47,13 +47,16 @@ public sealed class TestCluster : IAsyncDisposable
         int workers,
         Func<string, string[]>? executor = null,
         Func<string, IReadOnlyDictionary<string, string>>? environment = null,
-        TimeSpan? heartbeatPeriod = null)
+        TimeSpan? heartbeatPeriod = null
+    )
     {
         var cluster = new TestCluster(executor, environment);
         try
         {
             cluster.StartManager();
-            await cluster.WaitUntilAsync("the manager responds", async () => (await cluster.CtlAsync("cluster", "inspect", "default")).ExitCode == 0);
+            await cluster.WaitUntilAsync("the manager responds", async () =>
+                (await cluster.CtlAsync("cluster", "inspect", "default")).ExitCode == 0
+            );
             await cluster.ReadTokenAsync();
             await using (var client = new SwarmClient(cluster.Socket))
             {
@@ -77,8 +80,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     public string StateOf(string node) => System.IO.Path.Combine(Directory, node);
 
-    public NodeProcess StartManager() => ManagerProcess = Start(
-        "node-1", "--listen-control-api", Socket, "--listen-remote-api", Address);
+    public NodeProcess StartManager() => ManagerProcess = Start("node-1", "--listen-control-api", Socket, "--listen-remote-api", Address);
 
     public NodeProcess StartWorker(string name, string? token = null) =>
         Start(name, "--join-addr", Address, "--join-token", token ?? WorkerToken);
@@ -86,7 +88,10 @@ public sealed class TestCluster : IAsyncDisposable
     public NodeProcess Start(string name, params string[] args)
     {
         NodeProcess node = NodeProcess.StartProgram(
-            Tool.Path("swarmd"), _environment(name), ["-d", StateOf(name), "--hostname", name, .. _executor(name), .. args]);
+            Tool.Path("swarmd"),
+            _environment(name),
+            ["-d", StateOf(name), "--hostname", name, .. _executor(name), .. args]
+        );
         _nodes.Add(node);
         return node;
     }
@@ -105,22 +110,42 @@ public sealed class TestCluster : IAsyncDisposable
     public Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Eventually.TrueAsync(what, condition, StateAsync);
 
     /// <summary>Waits until nodes are READY and have names. If its executor is slow, a new node reports its name later.</summary>
-    public Task WaitForNodesAsync(int nodes) => WaitUntilAsync(
-        $"{nodes} nodes are READY",
-        async () => (await CtlAsync("node", "ls")).Rows.Count(r => r.Contains("READY") && r[1] != "ACCEPTED") == nodes);
+    public Task WaitForNodesAsync(int nodes) =>
+        WaitUntilAsync($"{nodes} nodes are READY", async () =>
+            (await CtlAsync("node", "ls")).Rows.Count(r => r.Contains("READY") && r[1] != "ACCEPTED") == nodes
+        );
 
-    public Task WaitForReplicasAsync(string service, string replicas) => WaitUntilAsync(
-        $"service {service} shows {replicas}",
-        async () => (await CtlAsync("service", "ls")).Rows.Any(r => r[1] == service && r[3] == replicas));
+    public Task WaitForReplicasAsync(string service, string replicas) =>
+        WaitUntilAsync($"service {service} shows {replicas}", async () =>
+            (await CtlAsync("service", "ls")).Rows.Any(r => r[1] == service && r[3] == replicas)
+        );
 
     /// <summary>Gets the tasks of a service that run and should run: id, name (service.slot) and node.</summary>
     public async Task<List<(string Id, string Name, string Node)>> RunningAsync(string service) =>
-        [.. (await CtlAsync("task", "ls")).Rows
-            .Where(r => r.Length > 5 && r[1].StartsWith(service + ".", StringComparison.Ordinal) && r[2] == "RUNNING" && r[3] == "RUNNING")
-            .Select(r => (r[0], r[1], r.First(c => c.StartsWith("node-", StringComparison.Ordinal))))];
+        [
+            .. (await CtlAsync("task", "ls"))
+                .Rows.Where(r =>
+                    r.Length > 5 && r[1].StartsWith(service + ".", StringComparison.Ordinal) && r[2] == "RUNNING" && r[3] == "RUNNING"
+                )
+                .Select(r => (r[0], r[1], r.First(c => c.StartsWith("node-", StringComparison.Ordinal)))),
+        ];
 
-    public Task<ToolResult> CreateSleeperAsync(string name, int replicas, params string[] more) => CtlAsync(
-        ["service", "create", "--name", name, "--runtime", "process", "--command", "/bin/sleep", "--args", "100000", "--replicas", $"{replicas}", .. more]);
+    public Task<ToolResult> CreateSleeperAsync(string name, int replicas, params string[] more) =>
+        CtlAsync([
+            "service",
+            "create",
+            "--name",
+            name,
+            "--runtime",
+            "process",
+            "--command",
+            "/bin/sleep",
+            "--args",
+            "100000",
+            "--replicas",
+            $"{replicas}",
+            .. more,
+        ]);
 
     public async ValueTask DisposeAsync()
     {
@@ -147,7 +172,9 @@ public sealed class TestCluster : IAsyncDisposable
     {
         ToolResult nodes = await CtlAsync("node", "ls");
         ToolResult tasks = await CtlAsync("task", "ls", "--all");
-        IEnumerable<string> outputs = _nodes.Select((n, i) => $"--- swarmd {i + 1}\n{string.Join('\n', n.Output.Split('\n').TakeLast(25))}");
+        IEnumerable<string> outputs = _nodes.Select(
+            (n, i) => $"--- swarmd {i + 1}\n{string.Join('\n', n.Output.Split('\n').TakeLast(25))}"
+        );
         return $"{nodes.Output}{nodes.Error}\n{tasks.Output}{tasks.Error}\n{string.Join('\n', outputs)}";
     }
 }

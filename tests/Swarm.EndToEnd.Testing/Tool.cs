@@ -26,7 +26,11 @@ public static class Tool
         RunProgramAsync(TestLimits.LongRun, program, env, args);
 
     private static async Task<ToolResult> RunProgramAsync(
-        TimeSpan timeout, string program, IReadOnlyDictionary<string, string>? env, string[] args)
+        TimeSpan timeout,
+        string program,
+        IReadOnlyDictionary<string, string>? env,
+        string[] args
+    )
     {
         var start = new ProcessStartInfo(program)
         {
@@ -71,7 +75,9 @@ public static class Tool
             folder = System.IO.Path.GetDirectoryName(folder);
         }
 
-        return folder ?? throw new InvalidOperationException(
-            $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository.");
+        return folder
+            ?? throw new InvalidOperationException(
+                $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository."
+            );
     }
 }

@@ -12,6 +12,5 @@ public sealed record ToolResult(int ExitCode, string Output, string Error)
 
     /// <summary>Checks that the program succeeded, and returns this result.</summary>
     /// <exception cref="InvalidOperationException">The program failed.</exception>
-    public ToolResult Succeeded() =>
-        ExitCode == 0 ? this : throw new InvalidOperationException($"exit code {ExitCode}\n{Output}\n{Error}");
+    public ToolResult Succeeded() => ExitCode == 0 ? this : throw new InvalidOperationException($"exit code {ExitCode}\n{Output}\n{Error}");
 }

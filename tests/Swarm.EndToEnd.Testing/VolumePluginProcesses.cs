@@ -14,11 +14,23 @@ public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable
         foreach (string node in nodes)
         {
             NodeProcess plugin = NodeProcess.StartProgram(
-                Tool.Path("VolumePlugin"), [], "--socket", SocketOf(node), "--data", Path.Combine(directory, "shared"), "--node", node,
-                "--zone", node == nodes[0] ? "a" : "b");
+                Tool.Path("VolumePlugin"),
+                [],
+                "--socket",
+                SocketOf(node),
+                "--data",
+                Path.Combine(directory, "shared"),
+                "--node",
+                node,
+                "--zone",
+                node == nodes[0] ? "a" : "b"
+            );
             _processes.Add(plugin);
             await Eventually.TrueAsync(
-                $"the plugin of {node} listens", () => Task.FromResult(File.Exists(SocketOf(node))), () => Task.FromResult(plugin.Output));
+                $"the plugin of {node} listens",
+                () => Task.FromResult(File.Exists(SocketOf(node))),
+                () => Task.FromResult(plugin.Output)
+            );
         }
     }
 

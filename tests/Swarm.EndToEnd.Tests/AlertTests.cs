@@ -16,7 +16,8 @@ public sealed partial class AlertTests
         await using TestCluster cluster = await TestCluster.StartAsync(
             workers: 1,
             name => ["--executor", "process", "--process-user", Environment.UserName, "--listen-metrics", metrics[name]],
-            heartbeatPeriod: TimeSpan.FromSeconds(1));
+            heartbeatPeriod: TimeSpan.FromSeconds(1)
+        );
 
         // Without the waiting time of the alerts, the test can be short. Faults that the cluster repairs by itself would then fire, too.
         string rules = WaitingTime().Replace(await File.ReadAllTextAsync(s_file, TestContext.Current.CancellationToken), "");
@@ -27,8 +28,20 @@ public sealed partial class AlertTests
         await cluster.WaitForNodesAsync(5);
         (await cluster.CreateSleeperAsync("updated", 2, "--update-failure-action", "pause")).Succeeded();
         (await cluster.CreateSleeperAsync("waiting", 1, "--constraint", "node.hostname==none")).Succeeded();
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "crashing", "--runtime", "process", "--command", "/bin/false", "--restart-delay", "100ms")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "crashing",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/false",
+                "--restart-delay",
+                "100ms"
+            )
+        ).Succeeded();
         (await cluster.CtlAsync("service", "update", "updated", "--command", "/bin/false")).Succeeded();
         await lost.KillAsync();
         await ExpectAsync("SwarmTasksPending", "waiting");
@@ -44,14 +57,26 @@ public sealed partial class AlertTests
 
         // A crash loop stays an alert for some minutes, because its tasks run between two failures.
         await WaitAsync("only the missing leader is a new alert", static alerts =>
-            alerts.Select(static a => a.Name).Order().SequenceEqual(["SwarmTasksCrashing", "SwarmWithoutLeader"]));
+            alerts.Select(static a => a.Name).Order().SequenceEqual(["SwarmTasksCrashing", "SwarmWithoutLeader"])
+        );
 
-        NodeProcess StartManager(string name) => cluster.Start(
-            name, "--join-addr", cluster.Address, "--join-token", cluster.ManagerToken, "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}",
-            "--listen-control-api", Path.Combine(cluster.Directory, name, "swarm.sock"));
+        NodeProcess StartManager(string name) =>
+            cluster.Start(
+                name,
+                "--join-addr",
+                cluster.Address,
+                "--join-token",
+                cluster.ManagerToken,
+                "--listen-remote-api",
+                $"127.0.0.1:{TestCluster.FreePort()}",
+                "--listen-control-api",
+                Path.Combine(cluster.Directory, name, "swarm.sock")
+            );
 
-        Task ExpectAsync(string alert, string name) => WaitAsync(
-            $"{alert} names {name}", alerts => alerts.Any(a => a.Name == alert && a.Text.Contains(name, StringComparison.Ordinal)));
+        Task ExpectAsync(string alert, string name) =>
+            WaitAsync($"{alert} names {name}", alerts =>
+                alerts.Any(a => a.Name == alert && a.Text.Contains(name, StringComparison.Ordinal))
+            );
 
         async Task WaitAsync(string what, Func<IReadOnlyList<(string Name, string Text)>, bool> condition)
         {
@@ -59,7 +84,8 @@ public sealed partial class AlertTests
             await Eventually.TrueAsync(
                 what,
                 async () => condition(alerts = await prometheus.ReadAlertsAsync()),
-                () => Task.FromResult($"alerts: {string.Join("; ", alerts)}\n{prometheus.Output}"));
+                () => Task.FromResult($"alerts: {string.Join("; ", alerts)}\n{prometheus.Output}")
+            );
         }
     }
 
@@ -68,21 +94,28 @@ public sealed partial class AlertTests
     [InlineData(
         "SwarmCertificateExpires",
         "swarm_node_certificate_remaining_seconds{swarm_node_id='n', swarm_node_name='node-1'}: 1000000x2000",
-        "swarm_node_certificate_renewals_total{swarm_node_id='n', outcome='failed'}: 1+1x2000")]
+        "swarm_node_certificate_renewals_total{swarm_node_id='n', outcome='failed'}: 1+1x2000"
+    )]
     [InlineData("SwarmLeaderChangesOften", "swarm_raft_elections_total{instance='a'}: 1+1x2000")]
     [InlineData("SwarmNodeProblem", "swarm_cluster_problems{problem='node-problem', node='node-1'}: 1x2000")]
     [InlineData("SwarmNodeNotReady", "swarm_node_ready{swarm_node_name='node-1'}: 0x2000")]
     [InlineData(
         "SwarmSlowDisk",
         "swarm_raft_write_duration_seconds_sum{instance='a'}: 0+60x2000",
-        "swarm_raft_write_duration_seconds_count{instance='a'}: 0+60x2000")]
+        "swarm_raft_write_duration_seconds_count{instance='a'}: 0+60x2000"
+    )]
     [InlineData("SwarmInternalError", "swarm_store_alarms_total{instance='a'}: 0+1x2000")]
     [InlineData(
         "",
         "swarm_raft_elections_total{instance='a'}: 0x1770 5x100",
         "swarm_raft_elections_total{instance='b'}: 0x1770 5x100",
-        "swarm_raft_elections_total{instance='c'}: 0x1770 5x100")]
-    [InlineData("", "swarm_node_ready{swarm_node_name='node-1'}: 1x2000", "swarm_cluster_problems{problem='node-down', node='node-1'}: 1 0x2000")]
+        "swarm_raft_elections_total{instance='c'}: 0x1770 5x100"
+    )]
+    [InlineData(
+        "",
+        "swarm_node_ready{swarm_node_name='node-1'}: 1x2000",
+        "swarm_cluster_problems{problem='node-down', node='node-1'}: 1 0x2000"
+    )]
     public async Task Metrics_OfAFault_FireOnlyItsAlert(string alert, params string[] metrics)
     {
         string directory = Directory.CreateTempSubdirectory("swarm-alerts-").FullName;
@@ -98,13 +131,19 @@ public sealed partial class AlertTests
                 tests:
                   - interval: 1m
                     input_series:
-                {string.Join('\n', series.Select(static s => $"      - series: \"{s.Split(": ")[0].Replace('\'', '`')}\"\n        values: {s.Split(": ")[1]}"))}
+                {string.Join(
+                    '\n',
+                    series.Select(static s =>
+                        $"      - series: \"{s.Split(": ")[0].Replace('\'', '`')}\"\n        values: {s.Split(": ")[1]}"
+                    )
+                )}
                     promql_expr_test:
                       - expr: count by (alertname) (ALERTS{'{'}alertstate="firing"{'}'})
                         eval_time: 30h
                         exp_samples: [{(alert.Length == 0 ? "" : $"{{labels: '{{alertname=\"{alert}\"}}', value: 1}}")}]
                 """,
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
             (await Tool.RunProgramAsync(Prometheus.Find("promtool"), null, "test", "rules", test)).Succeeded();
         }
         finally

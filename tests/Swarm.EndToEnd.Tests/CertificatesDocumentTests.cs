@@ -41,7 +41,10 @@ public sealed class CertificatesDocumentTests : IDisposable
 
         CertificateKeyPair external = OperatingSystemCertificateIssuer.Instance.CreateRoot(DateTimeOffset.UtcNow);
         await File.WriteAllBytesAsync(
-            Path.Combine(_home, "external.pem"), external.CertificatePem.ToByteArray(), TestContext.Current.CancellationToken);
+            Path.Combine(_home, "external.pem"),
+            external.CertificatePem.ToByteArray(),
+            TestContext.Current.CancellationToken
+        );
         await using ExternalCaServer server = await ExternalCaServer.StartAsync(external);
         ToolResult signed = await RunAsync(cluster, "Let another authority sign", server.Address);
         Assert.Equal(external.CertificatePem, ByteString.CopyFromUtf8(signed.Output));
@@ -52,14 +55,20 @@ public sealed class CertificatesDocumentTests : IDisposable
 
         // All changes were invisible for the service and for the client.
         Assert.Contains("node-6", (await RunAsync(cluster, "Start a cluster that was off for months")).Output, StringComparison.Ordinal);
-        Assert.Contains("node-6", (await RunScriptAsync(cluster, "swarmctl --client alice.swarm node ls")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "node-6",
+            (await RunScriptAsync(cluster, "swarmctl --client alice.swarm node ls")).Output,
+            StringComparison.Ordinal
+        );
         await cluster.WaitForReplicasAsync("web", "2/2");
     }
 
-    private Task<ToolResult> RunAsync(TestCluster cluster, string heading, Uri? authority = null) => RunScriptAsync(
-        cluster,
-        string.Join('\n', DocumentedShell.Blocks(Document, heading))
-            .Replace("https://ca.example.com:8888/api/v1/cfssl/sign", authority?.ToString(), StringComparison.Ordinal));
+    private Task<ToolResult> RunAsync(TestCluster cluster, string heading, Uri? authority = null) =>
+        RunScriptAsync(
+            cluster,
+            string.Join('\n', DocumentedShell.Blocks(Document, heading))
+                .Replace("https://ca.example.com:8888/api/v1/cfssl/sign", authority?.ToString(), StringComparison.Ordinal)
+        );
 
     private async Task<ToolResult> RunScriptAsync(TestCluster cluster, string commands)
     {
@@ -69,6 +78,8 @@ public sealed class CertificatesDocumentTests : IDisposable
             swarmctl() { '{{Tool.Path("swarmctl")}}' "$@"; }
             {{commands}}
             """;
-        return (await Tool.RunProgramAsync("bash", new Dictionary<string, string> { ["SWARM_SOCKET"] = cluster.Socket }, "-c", script)).Succeeded();
+        return (
+            await Tool.RunProgramAsync("bash", new Dictionary<string, string> { ["SWARM_SOCKET"] = cluster.Socket }, "-c", script)
+        ).Succeeded();
     }
 }

@@ -14,18 +14,20 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     {
         string printed = await DocumentedCode.RunAsync(Document, "PublishOnHost(30000", _socket, (".Image(\"nginx:alpine\")", Process));
 
-        Assert.Equal(
-            ["Existing: task 1 is Running", "Existing: task 2 is Running", "Existing: task 3 is Running"], Lines(printed).Order());
+        Assert.Equal(["Existing: task 1 is Running", "Existing: task 2 is Running", "Existing: task 3 is Running"], Lines(printed).Order());
         Assert.Empty((await fixture.Cluster.CtlAsync("service", "ls", "-q")).Succeeded().Output);
     }
 
     [Fact]
-    public async Task Specs_OfAllRuntimes_AreBuilt() => Assert.Equal(
-        ["api: Container", "agent: Generic", "mailer: Generic"], Lines(await DocumentedCode.RunAsync(Document, "db-password")));
+    public async Task Specs_OfAllRuntimes_AreBuilt() =>
+        Assert.Equal(
+            ["api: Container", "agent: Generic", "mailer: Generic"],
+            Lines(await DocumentedCode.RunAsync(Document, "db-password"))
+        );
 
     [Fact]
-    public async Task Program_RunOnce_Completes() => Assert.Equal(
-        "1/1 tasks have completed", (await DocumentedCode.RunAsync(Document, "/bin/true", _socket)).Trim());
+    public async Task Program_RunOnce_Completes() =>
+        Assert.Equal("1/1 tasks have completed", (await DocumentedCode.RunAsync(Document, "/bin/true", _socket)).Trim());
 
     [Fact]
     public async Task Service_ThatCannotRun_SaysWhyAndIsCorrected()
@@ -56,8 +58,11 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     }
 
     [Fact]
-    public async Task Error_HasAReason() => Assert.Equal(
-        ["'Nginx' is not an image. Write its name in lower case."], Lines(await DocumentedCode.RunAsync(Document, "SpecRules.ImageForm")));
+    public async Task Error_HasAReason() =>
+        Assert.Equal(
+            ["'Nginx' is not an image. Write its name in lower case."],
+            Lines(await DocumentedCode.RunAsync(Document, "SpecRules.ImageForm"))
+        );
 
     private static string[] Lines(string printed) => printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 

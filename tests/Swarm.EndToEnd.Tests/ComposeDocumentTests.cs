@@ -23,7 +23,11 @@ public sealed class ComposeDocumentTests : IAsyncLifetime
         (string, string) socket = ("/var/run/swarmd.sock", _cluster.Socket);
 
         string first = await DocumentedCode.RunAsync(
-            "src/Swarm.Client/README.md", "GREETING", socket, ("image: nginx:alpine", "x-swarm-process: sleep 100000"));
+            "src/Swarm.Client/README.md",
+            "GREETING",
+            socket,
+            ("image: nginx:alpine", "x-swarm-process: sleep 100000")
+        );
         string second = await DocumentedCode.RunAsync("docs/compose.md", "Prune = true", socket, ("compose.yml", file));
 
         Assert.Equal("shop_web runs", first.Trim());

@@ -24,11 +24,30 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
         await File.WriteAllBytesAsync(request, new byte[5]);
         string authority = encoded ? Uri.EscapeDataString(_cluster.Socket) : _cluster.Socket;
 
-        ToolResult curl = (await Tool.RunProgramAsync(
-            "curl", null,
-            "--http2", "--unix-socket", _cluster.Socket, "-k", "-s", "-S", "-i", "--max-time", $"{TestLimits.HangSeconds}", "-H", "Host: " + authority,
-            "-H", "content-type: application/grpc", "-H", "te: trailers", "--data-binary", "@" + request,
-            "https://localhost/docker.swarmkit.v1.Control/ListNodes")).Succeeded();
+        ToolResult curl = (
+            await Tool.RunProgramAsync(
+                "curl",
+                null,
+                "--http2",
+                "--unix-socket",
+                _cluster.Socket,
+                "-k",
+                "-s",
+                "-S",
+                "-i",
+                "--max-time",
+                $"{TestLimits.HangSeconds}",
+                "-H",
+                "Host: " + authority,
+                "-H",
+                "content-type: application/grpc",
+                "-H",
+                "te: trailers",
+                "--data-binary",
+                "@" + request,
+                "https://localhost/docker.swarmkit.v1.Control/ListNodes"
+            )
+        ).Succeeded();
 
         Assert.Contains("HTTP/2 200", curl.Output, StringComparison.Ordinal);
         Assert.Contains("grpc-status: 0", curl.Output, StringComparison.Ordinal);
@@ -57,10 +76,12 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
     {
         NodeCredentials worker = Credentials("node-2");
         await using IRpcConnection connection = new GrpcTransport()
-            .CreateConnector(RpcTrust.RootOnly(worker.RootPem)).Connect(_cluster.Address, SwarmRoleNames.Manager);
+            .CreateConnector(RpcTrust.RootOnly(worker.RootPem))
+            .Connect(_cluster.Address, SwarmRoleNames.Manager);
 
-        RpcException e = await Assert.ThrowsAsync<RpcException>(
-            async () => await new Control.ControlClient(connection.Invoker).ListNodesAsync(new ListNodesRequest()));
+        RpcException e = await Assert.ThrowsAsync<RpcException>(async () =>
+            await new Control.ControlClient(connection.Invoker).ListNodesAsync(new ListNodesRequest())
+        );
 
         Assert.Equal(StatusCode.PermissionDenied, e.StatusCode);
     }
@@ -70,7 +91,8 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
         NodeCredentials credentials = Credentials(node);
         Assert.Equal(role, credentials.Role);
         await using IRpcConnection connection = new GrpcTransport()
-            .CreateConnector(RpcTrust.Mutual(new NodeCredentialsSource(credentials))).Connect(_cluster.Address, SwarmRoleNames.Manager);
+            .CreateConnector(RpcTrust.Mutual(new NodeCredentialsSource(credentials)))
+            .Connect(_cluster.Address, SwarmRoleNames.Manager);
         return await new Control.ControlClient(connection.Invoker).ListNodesAsync(new ListNodesRequest());
     }
 

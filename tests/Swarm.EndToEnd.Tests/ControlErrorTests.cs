@@ -42,15 +42,32 @@ public sealed class ControlErrorTests(OneWorkerCluster fixture)
     [Fact]
     public async Task Command_DoesNotExist_TaskIsRejectedWithTheReason()
     {
-        (await _cluster.CtlAsync(
-            "service", "create", "--name", "nocommand", "--runtime", "process", "--command", "/no/such/program", "--restart-condition", "none")).Succeeded();
-        await _cluster.WaitUntilAsync(
-            "task of nocommand is REJECTED",
-            async () => (await _cluster.CtlAsync("task", "ls", "--all")).Lines.Any(l => l.Contains("nocommand.1",
-                StringComparison.Ordinal) && l.Contains("REJECTED", StringComparison.Ordinal)));
+        (
+            await _cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "nocommand",
+                "--runtime",
+                "process",
+                "--command",
+                "/no/such/program",
+                "--restart-condition",
+                "none"
+            )
+        ).Succeeded();
+        await _cluster.WaitUntilAsync("task of nocommand is REJECTED", async () =>
+            (await _cluster.CtlAsync("task", "ls", "--all")).Lines.Any(l =>
+                l.Contains("nocommand.1", StringComparison.Ordinal) && l.Contains("REJECTED", StringComparison.Ordinal)
+            )
+        );
 
         Assert.Contains("/no/such/program", (await _cluster.CtlAsync("task", "ls", "--all")).Output, StringComparison.Ordinal);
-        Assert.Contains("/no/such/program", (await _cluster.CtlAsync("service", "inspect", "--all", "nocommand")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "/no/such/program",
+            (await _cluster.CtlAsync("service", "inspect", "--all", "nocommand")).Output,
+            StringComparison.Ordinal
+        );
         (await _cluster.CtlAsync("service", "rm", "nocommand")).Succeeded();
     }
 
@@ -65,19 +82,35 @@ public sealed class ControlErrorTests(OneWorkerCluster fixture)
     public async Task Reservation_Impossible_TaskWaitsAndSaysWhyWithCounts()
     {
         (await _cluster.CreateSleeperAsync("huge", 1, "--memory-reservation", "900g")).Succeeded();
-        await _cluster.WaitUntilAsync(
-            "the task of huge shows why it waits",
-            async () => (await _cluster.CtlAsync("service", "inspect", "huge")).Output.Contains("insufficient resources on 2 nodes", StringComparison.Ordinal));
+        await _cluster.WaitUntilAsync("the task of huge shows why it waits", async () =>
+            (await _cluster.CtlAsync("service", "inspect", "huge")).Output.Contains(
+                "insufficient resources on 2 nodes",
+                StringComparison.Ordinal
+            )
+        );
 
-        Assert.Contains((await _cluster.CtlAsync("task", "ls")).Lines,
-            l => l.Contains("huge.1", StringComparison.Ordinal) && l.Contains("PENDING", StringComparison.Ordinal));
+        Assert.Contains((await _cluster.CtlAsync("task", "ls")).Lines, l =>
+            l.Contains("huge.1", StringComparison.Ordinal) && l.Contains("PENDING", StringComparison.Ordinal)
+        );
         (await _cluster.CtlAsync("service", "rm", "huge")).Succeeded();
     }
 
     [Fact]
-    public async Task ImageAndProcess_ExcludeEachOther() => (await _cluster.CtlAsync(
-        "service", "create", "--name", "both", "--image", "nginx", "--runtime", "process", "--command",
-            "/bin/true")).FailedWith("--image", "--runtime process");
+    public async Task ImageAndProcess_ExcludeEachOther() =>
+        (
+            await _cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "both",
+                "--image",
+                "nginx",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/true"
+            )
+        ).FailedWith("--image", "--runtime process");
 
     [Fact]
     public async Task NeitherImageNorProcess_SaysThatOneIsMandatory() =>
@@ -87,9 +120,9 @@ public sealed class ControlErrorTests(OneWorkerCluster fixture)
     public async Task Container_OnProcessNodes_WaitsAndSaysWhy()
     {
         (await _cluster.CtlAsync("service", "create", "--name", "container", "--image", "nginx")).Succeeded();
-        await _cluster.WaitUntilAsync(
-            "the task of container shows why it waits",
-            async () => (await _cluster.CtlAsync("service", "inspect", "container")).Output.Contains("no suitable node", StringComparison.Ordinal));
+        await _cluster.WaitUntilAsync("the task of container shows why it waits", async () =>
+            (await _cluster.CtlAsync("service", "inspect", "container")).Output.Contains("no suitable node", StringComparison.Ordinal)
+        );
         (await _cluster.CtlAsync("service", "rm", "container")).Succeeded();
     }
 
@@ -106,7 +139,9 @@ public sealed class ControlErrorTests(OneWorkerCluster fixture)
     [Fact]
     public async Task Socket_NobodyThere_SaysWhichSocket() =>
         (await Tool.RunAsync("swarmctl", null, "-s", "/nowhere/swarm.sock", "node", "ls")).FailedWith(
-            "/nowhere/swarm.sock", "the socket does not exist");
+            "/nowhere/swarm.sock",
+            "the socket does not exist"
+        );
 
     [Fact]
     public async Task UnknownFlagOrCommand_IsRejected()

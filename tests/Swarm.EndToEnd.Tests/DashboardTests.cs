@@ -36,7 +36,8 @@ public sealed class DashboardTests : IDisposable
         await Eventually.TrueAsync(
             "the page shows the name of the node",
             async () => (await ReadFirstStateAsync(reader)).Contains(Dns.GetHostName(), StringComparison.Ordinal),
-            () => Task.FromResult(node.Output));
+            () => Task.FromResult(node.Output)
+        );
         Assert.Equal(0, await node.StopAsync());
     }
 
@@ -54,10 +55,9 @@ public sealed class DashboardTests : IDisposable
             DisableCertificateDownloads = true,
         };
         trust.CustomTrustStore.Add(root);
-        using var browser = new HttpClient(new SocketsHttpHandler
-        {
-            SslOptions = new SslClientAuthenticationOptions { CertificateChainPolicy = trust },
-        })
+        using var browser = new HttpClient(
+            new SocketsHttpHandler { SslOptions = new SslClientAuthenticationOptions { CertificateChainPolicy = trust } }
+        )
         {
             Timeout = TestLimits.Hang,
         };
@@ -78,7 +78,8 @@ public sealed class DashboardTests : IDisposable
         await Eventually.TrueAsync(
             "the cluster is set up and creates a client",
             async () => (created = await Swarmctl.RunAsync(SocketPath, "client", "create", "alice", "--output", file)).ExitCode == 0,
-            () => Task.FromResult($"{created?.Error}\n{node.Output}"));
+            () => Task.FromResult($"{created?.Error}\n{node.Output}")
+        );
         string[] links = [await CreateLinkAsync(file), await CreateLinkAsync(file)];
         using HttpClient alice = await SignInAsync(links[0]);
         Assert.Equal("""{"user":"alice","canChange":true,"canSignOut":true}""", await alice.GetStringAsync("api/access", Cancellation));
@@ -87,12 +88,17 @@ public sealed class DashboardTests : IDisposable
 
         using HttpResponseMessage access = await alice.GetAsync("api/access", Cancellation);
         Assert.Equal(HttpStatusCode.Unauthorized, access.StatusCode);
-        using HttpResponseMessage login = await alice.PostAsJsonAsync("login", new { code = new Uri(links[1]).Fragment[1..] }, Cancellation);
+        using HttpResponseMessage login = await alice.PostAsJsonAsync(
+            "login",
+            new { code = new Uri(links[1]).Fragment[1..] },
+            Cancellation
+        );
         Assert.Equal(HttpStatusCode.Forbidden, login.StatusCode);
         await Eventually.TrueAsync(
             "the log names the client",
             () => Task.FromResult(node.Output.Contains("alice signed in to the dashboard with a link", StringComparison.Ordinal)),
-            () => Task.FromResult(node.Output));
+            () => Task.FromResult(node.Output)
+        );
     }
 
     [Fact]
@@ -102,8 +108,10 @@ public sealed class DashboardTests : IDisposable
         ToolResult? result = null;
         await Eventually.TrueAsync(
             "the manager responds",
-            async () => (result = await Swarmctl.RunAsync(SocketPath, "dashboard", "login")).Error.Contains("dashboard", StringComparison.Ordinal),
-            () => Task.FromResult($"{result?.Error}\n{node.Output}"));
+            async () =>
+                (result = await Swarmctl.RunAsync(SocketPath, "dashboard", "login")).Error.Contains("dashboard", StringComparison.Ordinal),
+            () => Task.FromResult($"{result?.Error}\n{node.Output}")
+        );
 
         Assert.Equal(1, result!.ExitCode);
         Assert.Contains("this manager has no dashboard. Add --dashboard to the options", result.Error, StringComparison.Ordinal);
@@ -119,8 +127,9 @@ public sealed class DashboardTests : IDisposable
     {
         await using NodeProcess node = Start(options.Split(' '));
 
-        string error = Assert.Single(
-            (await node.WaitForExitAsync()).Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal));
+        string error = Assert.Single((await node.WaitForExitAsync()).Split('\n'), static l =>
+            l.StartsWith("Error: ", StringComparison.Ordinal)
+        );
 
         Assert.Contains(words, error, StringComparison.Ordinal);
         Assert.Equal(1, node.ExitCode);
@@ -143,8 +152,11 @@ public sealed class DashboardTests : IDisposable
         using var reader = new StreamReader(stream);
         while (await reader.ReadLineAsync(Cancellation) is { } line)
         {
-            if (line.StartsWith("data: ", StringComparison.Ordinal)
-                && JsonDocument.Parse(line[6..]).RootElement.TryGetProperty("nodes", out JsonElement nodes) && nodes.GetArrayLength() > 0)
+            if (
+                line.StartsWith("data: ", StringComparison.Ordinal)
+                && JsonDocument.Parse(line[6..]).RootElement.TryGetProperty("nodes", out JsonElement nodes)
+                && nodes.GetArrayLength() > 0
+            )
             {
                 return nodes.GetRawText();
             }
@@ -162,13 +174,25 @@ public sealed class DashboardTests : IDisposable
         await Eventually.TrueAsync(
             "the manager creates a link",
             async () => (result = await Swarmctl.RunAsync(SocketPath, ["dashboard", "login", .. options])).ExitCode == 0,
-            () => Task.FromResult($"{result?.Error}\n{node.Output}"));
+            () => Task.FromResult($"{result?.Error}\n{node.Output}")
+        );
         return Assert.Single(result!.Lines);
     }
 
-    private NodeProcess Start(params string[] options) => NodeProcess.Start(
-    [
-        "-d", Path.Combine(_home, "node"), "--executor", "process", "--process-user", Environment.UserName, "--networks", "off",
-        "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", SocketPath, .. options,
-    ]);
+    private NodeProcess Start(params string[] options) =>
+        NodeProcess.Start([
+            "-d",
+            Path.Combine(_home, "node"),
+            "--executor",
+            "process",
+            "--process-user",
+            Environment.UserName,
+            "--networks",
+            "off",
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
+            "--listen-control-api",
+            SocketPath,
+            .. options,
+        ]);
 }

@@ -18,7 +18,9 @@ public sealed class DockerApiDocumentTests : IDisposable
             ("api => api.SocketGroup = \"docker\"", ""),
             (
                 "await app.RunAsync(\"http://unix:/run/swarm/docker.sock\");",
-                $"Console.WriteLine(await Swarm.EndToEnd.Tests.{nameof(DockerSocket)}.StartAndInitAsync(app, \"{_home}/docker.sock\"));"));
+                $"Console.WriteLine(await Swarm.EndToEnd.Tests.{nameof(DockerSocket)}.StartAndInitAsync(app, \"{_home}/docker.sock\"));"
+            )
+        );
 
         Assert.Equal("inactive active/manager Your own endpoints have priority.", printed.Trim());
     }

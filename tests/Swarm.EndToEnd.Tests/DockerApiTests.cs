@@ -46,11 +46,23 @@ public sealed class DockerApiTests : IDisposable
         await ReadStateAsync(http, first);
 
         await using NodeProcess second = NodeProcess.Start(
-            "-d", Path.Combine(_home, "second"), "--executor", "process", "--networks", "off", "--docker-api", $"unix://{SocketPath}",
-            "--listen-control-api", Path.Combine(_home, "second.sock"), "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}");
+            "-d",
+            Path.Combine(_home, "second"),
+            "--executor",
+            "process",
+            "--networks",
+            "off",
+            "--docker-api",
+            $"unix://{SocketPath}",
+            "--listen-control-api",
+            Path.Combine(_home, "second.sock"),
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}"
+        );
 
-        string error = Assert.Single(
-            (await second.WaitForExitAsync()).Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal));
+        string error = Assert.Single((await second.WaitForExitAsync()).Split('\n'), static l =>
+            l.StartsWith("Error: ", StringComparison.Ordinal)
+        );
         Assert.Contains($"{SocketPath} is in use", error, StringComparison.Ordinal);
         Assert.Equal(1, second.ExitCode);
         string certificates = Path.Combine(_home, "second", "certificates");
@@ -66,7 +78,10 @@ public sealed class DockerApiTests : IDisposable
         await File.WriteAllTextAsync(Path.Combine(certificates, "ca.pem"), authority.Certificate.ExportCertificatePem(), Cancellation);
         await File.WriteAllTextAsync(Path.Combine(certificates, "cert.pem"), server.ExportCertificatePem(), Cancellation);
         await File.WriteAllTextAsync(
-            Path.Combine(certificates, "key.pem"), server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(), Cancellation);
+            Path.Combine(certificates, "key.pem"),
+            server.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem(),
+            Cancellation
+        );
         int port = TestCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--docker-api-certs", certificates);
 
@@ -90,10 +105,11 @@ public sealed class DockerApiTests : IDisposable
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}"), Timeout = TestLimits.Hang };
 
         Assert.Equal("inactive", await ReadStateAsync(http, node));
-        await Eventually.TrueAsync(
-            "the node prints a warning",
-            () => Task.FromResult(node.Output.Contains(
-                $"everyone who can connect to 127.0.0.1:{port} can run any program as root", StringComparison.Ordinal)));
+        await Eventually.TrueAsync("the node prints a warning", () =>
+            Task.FromResult(
+                node.Output.Contains($"everyone who can connect to 127.0.0.1:{port} can run any program as root", StringComparison.Ordinal)
+            )
+        );
     }
 
     /// <summary>A page in a browser on the same machine can connect, too.</summary>
@@ -130,18 +146,21 @@ public sealed class DockerApiTests : IDisposable
     [InlineData("--docker-api tcp://127.0.0.1:2376", "needs --docker-api-certs DIR, because each client can run any program as root.")]
     [InlineData(
         "--docker-api tcp://127.0.0.1:2376 --docker-api-certs /nosuchdirectory",
-        "--docker-api-certs '/nosuchdirectory' must contain the files ca.pem, cert.pem and key.pem")]
+        "--docker-api-certs '/nosuchdirectory' must contain the files ca.pem, cert.pem and key.pem"
+    )]
     [InlineData("--idle --docker-api unix:///tmp/a.sock --join-addr 127.0.0.1:1", "--idle excludes --join-addr and --join-token.")]
     [InlineData(
         "--docker-api unix:///tmp/a.sock --engine-addr unix:///tmp/a.sock",
-        "unix:///tmp/a.sock is the address of --docker-api and of the Docker Engine.")]
+        "unix:///tmp/a.sock is the address of --docker-api and of the Docker Engine."
+    )]
     [InlineData("--docker-api unix:///tmp/swarm-test-a.sock --docker-api-group nosuchgroup", "this machine has no group 'nosuchgroup'.")]
     public async Task InvalidOptions_AreOneClearError(string options, string words)
     {
         await using NodeProcess node = Start(options.Split(' '));
 
-        string error = Assert.Single(
-            (await node.WaitForExitAsync()).Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal));
+        string error = Assert.Single((await node.WaitForExitAsync()).Split('\n'), static l =>
+            l.StartsWith("Error: ", StringComparison.Ordinal)
+        );
 
         Assert.Contains(words, error, StringComparison.Ordinal);
         Assert.Equal(1, node.ExitCode);
@@ -156,12 +175,14 @@ public sealed class DockerApiTests : IDisposable
         await using NodeProcess node = NodeProcess.StartProgram(
             Tool.Path("swarmd"),
             new Dictionary<string, string> { ["DOCKER_HOST"] = variable },
-            ["leave", "-d", Path.Combine(_home, "node"), .. options.Split(' ')]);
+            ["leave", "-d", Path.Combine(_home, "node"), .. options.Split(' ')]
+        );
 
         Assert.Contains(
             "is the address of --docker-api and of the Docker Engine. Set the address of the engine with --engine-addr.",
             await node.WaitForExitAsync(),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal(1, node.ExitCode);
     }
 
@@ -184,26 +205,39 @@ public sealed class DockerApiTests : IDisposable
                     return false; // The program is still starting.
                 }
             },
-            () => Task.FromResult(node.Output));
+            () => Task.FromResult(node.Output)
+        );
         return state;
     }
 
-    private static HttpClient ConnectWithTls(int port, X509Certificate2? certificate) => new(new SocketsHttpHandler
-    {
-        SslOptions = new SslClientAuthenticationOptions
+    private static HttpClient ConnectWithTls(int port, X509Certificate2? certificate) =>
+        new(
+            new SocketsHttpHandler
+            {
+                SslOptions = new SslClientAuthenticationOptions
+                {
+                    ClientCertificates = certificate is null ? null : [certificate],
+                    RemoteCertificateValidationCallback = static (_, _, _, _) => true,
+                },
+            }
+        )
         {
-            ClientCertificates = certificate is null ? null : [certificate],
-            RemoteCertificateValidationCallback = static (_, _, _, _) => true,
-        },
-    })
-    {
-        BaseAddress = new Uri($"https://127.0.0.1:{port}"),
-        Timeout = TestLimits.Hang,
-    };
+            BaseAddress = new Uri($"https://127.0.0.1:{port}"),
+            Timeout = TestLimits.Hang,
+        };
 
-    private NodeProcess Start(params string[] options) => NodeProcess.Start(
-    [
-        "-d", Path.Combine(_home, "node"), "--executor", "process", "--process-user", Environment.UserName, "--networks", "off",
-        "--listen-control-api", Path.Combine(_home, "swarm.sock"), .. options,
-    ]);
+    private NodeProcess Start(params string[] options) =>
+        NodeProcess.Start([
+            "-d",
+            Path.Combine(_home, "node"),
+            "--executor",
+            "process",
+            "--process-user",
+            Environment.UserName,
+            "--networks",
+            "off",
+            "--listen-control-api",
+            Path.Combine(_home, "swarm.sock"),
+            .. options,
+        ]);
 }

@@ -13,31 +13,34 @@ public static class DockerSocket
 {
     /// <summary>Creates a client.</summary>
     /// <param name="path">The path of the socket.</param>
-    public static HttpClient Connect(string path) => new(new SocketsHttpHandler
-    {
-        ConnectCallback = async (_, cancellationToken) =>
+    public static HttpClient Connect(string path) =>
+        new(
+            new SocketsHttpHandler
+            {
+                ConnectCallback = async (_, cancellationToken) =>
+                {
+                    var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                    try
+                    {
+                        await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancellationToken);
+                        return new NetworkStream(socket, ownsSocket: true);
+                    }
+                    catch
+                    {
+                        socket.Dispose();
+                        throw;
+                    }
+                },
+            }
+        )
         {
-            var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            try
-            {
-                await socket.ConnectAsync(new UnixDomainSocketEndPoint(path), cancellationToken);
-                return new NetworkStream(socket, ownsSocket: true);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-        },
-    })
-    {
-        BaseAddress = new Uri("http://docker"),
-        Timeout = TestLimits.Hang,
-    };
+            BaseAddress = new Uri("http://docker"),
+            Timeout = TestLimits.Hang,
+        };
 
     /// <summary>Creates a cluster, as <c>docker swarm init</c> does.</summary>
-    public static Task InitAsync(HttpClient http) => PostAsync(
-        http, "/v1.50/swarm/init", $$"""{"ListenAddr":"127.0.0.1:{{TestCluster.FreePort()}}","AdvertiseAddr":"127.0.0.1"}""");
+    public static Task InitAsync(HttpClient http) =>
+        PostAsync(http, "/v1.50/swarm/init", $$"""{"ListenAddr":"127.0.0.1:{{TestCluster.FreePort()}}","AdvertiseAddr":"127.0.0.1"}""");
 
     /// <summary>Sends a request that must succeed.</summary>
     public static async Task PostAsync(HttpClient http, string path, string json)

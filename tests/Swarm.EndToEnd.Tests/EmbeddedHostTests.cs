@@ -85,15 +85,19 @@ public sealed partial class EmbeddedHostTests : IDisposable
 
     private static int FreePort() => TestCluster.FreePort();
 
-    private NodeProcess Start(string command) => NodeProcess.StartProgram(
-        Tool.Path("EmbeddedHost"),
-        [new("Cluster__Secret", new string('s', 32))],
-        [.. Localised($"{command} --peers 127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(' ').Skip(1), "--cluster-dir", _home]);
+    private NodeProcess Start(string command) =>
+        NodeProcess.StartProgram(
+            Tool.Path("EmbeddedHost"),
+            [new("Cluster__Secret", new string('s', 32))],
+            [.. Localised($"{command} --peers 127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(' ').Skip(1), "--cluster-dir", _home]
+        );
 
-    private async Task AnswersAsync(string url, string words, IReadOnlyList<NodeProcess> nodes) => await Eventually.TrueAsync(
-        $"{url} answers '{words}'",
-        async () => (await GetAsync(url)).Contains(words, StringComparison.Ordinal),
-        async () => $"{await GetAsync(url)}\n{string.Join("\n--\n", nodes.Select(n => n.Output))}");
+    private async Task AnswersAsync(string url, string words, IReadOnlyList<NodeProcess> nodes) =>
+        await Eventually.TrueAsync(
+            $"{url} answers '{words}'",
+            async () => (await GetAsync(url)).Contains(words, StringComparison.Ordinal),
+            async () => $"{await GetAsync(url)}\n{string.Join("\n--\n", nodes.Select(n => n.Output))}"
+        );
 
     private async Task<string> GetAsync(string url)
     {
@@ -110,15 +114,17 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     // Replaces the ports in the document by free ports.
-    private string Localised(string text) => Port().Replace(text, m =>
-    {
-        if (!_ports.TryGetValue(m.Value, out string? port))
-        {
-            _ports.Add(m.Value, port = $":{FreePort()}");
-        }
+    private string Localised(string text) =>
+        Port()
+            .Replace(text, m =>
+            {
+                if (!_ports.TryGetValue(m.Value, out string? port))
+                {
+                    _ports.Add(m.Value, port = $":{FreePort()}");
+                }
 
-        return port;
-    });
+                return port;
+            });
 
     // The answer can follow an introduction. The id of the node is different in each cluster.
     [GeneratedRegex(@"^curl (?<url>\S+)\s+# (.*: )?(?<answer>.+?)( NODE-ID)?$")]

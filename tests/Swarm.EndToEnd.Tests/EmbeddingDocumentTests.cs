@@ -15,10 +15,18 @@ public sealed class EmbeddingDocumentTests : IDisposable
         string[] first = await RunAsync(joinFile);
         string[] again = await RunAsync(joinFile);
 
-        Assert.All([first, again], lines => Assert.Equal(
-            ["report 1 of report.1", "report 2 of report.1", "report 3 of report.1"], lines.Select(l => l[..l.LastIndexOf('.')])));
+        Assert.All([first, again], lines =>
+            Assert.Equal(
+                ["report 1 of report.1", "report 2 of report.1", "report 3 of report.1"],
+                lines.Select(l => l[..l.LastIndexOf('.')])
+            )
+        );
         Assert.NotEqual(first[0], again[0]);
-        Assert.Contains("token SWMTKN-1-", await File.ReadAllTextAsync(joinFile, TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.Contains(
+            "token SWMTKN-1-",
+            await File.ReadAllTextAsync(joinFile, TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -31,7 +39,8 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "class FewerReplicasAtNight",
             (">= 22 or < 6", night),
             ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
-            ("/var/lib/app/node", Path.Combine(_home, "night")));
+            ("/var/lib/app/node", Path.Combine(_home, "night"))
+        );
 
         Assert.Equal(expected, printed.Trim());
     }
@@ -43,7 +52,8 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "AddWork<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node")),
-            ("/run/shared/cluster.join", joinFile));
+            ("/run/shared/cluster.join", joinFile)
+        );
         return printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -26,14 +26,15 @@ public static class ExampleNodes
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services
-            .AddSwarmNode(node =>
+        builder
+            .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = directory;
                 node.Listen = address;
             })
-            .UseInProcessExecutor(static work => work.Register(
-                ServiceName, static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop)))
+            .UseInProcessExecutor(static work =>
+                work.Register(ServiceName, static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop))
+            )
             .DeclareService(ServiceBuilder.Replicated(ServiceName).Work(ServiceName));
         return builder;
     }

@@ -31,8 +31,12 @@ public sealed class ExecTerminalTests(OneWorkerCluster fixture)
         await using TaskExec swarmctl = await client.Tasks.ExecAsync(
             task,
             [Tool.Path("swarmctl"), "--socket", _cluster.Socket, "task", "exec", flags, task, "sh", "-c", Program],
-            new ExecOptions { Terminal = new TerminalSize { Rows = 24, Columns = 80 } },
-            limit.Token);
+            new ExecOptions
+            {
+                Terminal = new TerminalSize { Rows = 24, Columns = 80 },
+            },
+            limit.Token
+        );
 
         string output = "";
         bool isPressed = false;

@@ -7,7 +7,9 @@ public sealed class ExecutorsDocumentTests
     private const string Document = "docs/executors.md";
 
     [Fact]
-    public async Task RegistryCredentials_AreJsonInBase64() => Assert.Equal(
-        """{"username":"me","password":"secret","serveraddress":"registry.example"}""",
-        (await DocumentedCode.RunAsync(Document, "RegistryAuth")).Trim());
+    public async Task RegistryCredentials_AreJsonInBase64() =>
+        Assert.Equal(
+            """{"username":"me","password":"secret","serveraddress":"registry.example"}""",
+            (await DocumentedCode.RunAsync(Document, "RegistryAuth")).Trim()
+        );
 }

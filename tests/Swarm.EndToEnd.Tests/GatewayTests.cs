@@ -31,12 +31,14 @@ public sealed class GatewayTests
         await using var swarm = new SwarmClient(cluster.Socket);
         await using WebApplication gateway = await StartGatewayAsync(swarm, address);
         ServiceHandle web = await swarm.Services.CreateAsync(
-            ServiceBuilder.Replicated("web")
+            ServiceBuilder
+                .Replicated("web")
                 .Process(static process => process.Command(Tool.Replica).RunningWhenListening())
                 .Label(GatewayLabels.Path, "/")
                 .StopDelay(StopDelay)
                 .Update(parallelism: 1, startFirst: true),
-            Cancellation);
+            Cancellation
+        );
         await web.WaitAsync(Wait, cancellationToken: Cancellation);
         await using var load = new GatewayLoad(new Uri(address));
         await Eventually.TrueAsync("the gateway publishes the service", load.TryAsync);
@@ -61,12 +63,16 @@ public sealed class GatewayTests
             await Eventually.TrueAsync(
                 $"exactly {count} tasks of web run and respond",
                 async () => await FindRunningAsync() is var running && running.Length == count && load.HaveResponded(running),
-                () => Task.FromResult(string.Join('\n', load.Failures)));
+                () => Task.FromResult(string.Join('\n', load.Failures))
+            );
         }
 
-        async Task<string[]> FindRunningAsync() => [.. (await swarm.Tasks.ListAsync(cancellationToken: Cancellation))
-            .Where(static t => t.Status.State == TaskState.Running)
-            .Select(static t => t.Id)];
+        async Task<string[]> FindRunningAsync() =>
+            [
+                .. (await swarm.Tasks.ListAsync(cancellationToken: Cancellation))
+                    .Where(static t => t.Status.State == TaskState.Running)
+                    .Select(static t => t.Id),
+            ];
     }
 
     private static async Task<WebApplication> StartGatewayAsync(SwarmClient swarm, string address)

@@ -21,27 +21,65 @@ public sealed class HttpsTests
     {
         // The worker has the second gateway, and only the manager runs tasks.
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, name =>
-        [
-            "--executor", "process", "--process-user", Environment.UserName, "--gateway",
-            "--gateway-http", $"{(name == "node-1" ? First : Second)}:{_http}", "--gateway-https", $"{(name == "node-1" ? First : Second)}:{_https}",
-        ]);
+            [
+                "--executor",
+                "process",
+                "--process-user",
+                Environment.UserName,
+                "--gateway",
+                "--gateway-http",
+                $"{(name == "node-1" ? First : Second)}:{_http}",
+                "--gateway-https",
+                $"{(name == "node-1" ? First : Second)}:{_https}",
+            ]
+        );
         NodeProcess worker = cluster.StartWorker("node-2");
         await using var pebble = new Pebble(cluster.Directory, Second, _http, validSeconds: 9);
         await pebble.WaitAsync();
         await cluster.WaitForNodesAsync(2);
-        await Eventually.TrueAsync(() => worker.Output.Contains("--label-add swarm.gateway=true", StringComparison.Ordinal), () => worker.Output);
+        await Eventually.TrueAsync(
+            () => worker.Output.Contains("--label-add swarm.gateway=true", StringComparison.Ordinal),
+            () => worker.Output
+        );
         Assert.DoesNotContain("--worker-clients", worker.Output, StringComparison.Ordinal);
         (await cluster.CtlAsync("node", "update", "node-2", "--label-add", "swarm.gateway=true")).Succeeded();
-        (await cluster.CtlAsync(
-            "cluster", "update", "--acme-url", pebble.Url, "--acme-root", pebble.TlsRoot, "--acme-contact", "admin@example.com")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "cluster",
+                "update",
+                "--acme-url",
+                pebble.Url,
+                "--acme-root",
+                pebble.TlsRoot,
+                "--acme-contact",
+                "admin@example.com"
+            )
+        ).Succeeded();
 
         // The worker responds to the challenge, and both gateways serve the certificate.
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "shop", "--runtime", "process", "--command", Tool.Replica, "--running-when-listening",
-            "--constraint", "node.role==manager", "--host", "first.example.com", "--wait")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "shop",
+                "--runtime",
+                "process",
+                "--command",
+                Tool.Replica,
+                "--running-when-listening",
+                "--constraint",
+                "node.role==manager",
+                "--host",
+                "first.example.com",
+                "--wait"
+            )
+        ).Succeeded();
         foreach (string gateway in new[] { Second, First })
         {
-            await cluster.WaitUntilAsync($"{gateway} serves HTTPS", async () => await FindCertificateAsync(pebble, gateway, "first.example.com") is not null);
+            await cluster.WaitUntilAsync($"{gateway} serves HTTPS", async () =>
+                await FindCertificateAsync(pebble, gateway, "first.example.com") is not null
+            );
         }
 
         worker.Pause();
@@ -49,12 +87,19 @@ public sealed class HttpsTests
         await Eventually.TrueAsync(() => pebble.Output.Contains($"HTTP: http://{Host}", StringComparison.Ordinal), () => pebble.Output);
         await worker.KillAsync();
         await Eventually.TrueAsync(
-            () => cluster.ManagerProcess.Output.Contains($"the name {Host} does not lead to a gateway of this cluster", StringComparison.Ordinal),
-            () => cluster.ManagerProcess.Output);
+            () =>
+                cluster.ManagerProcess.Output.Contains(
+                    $"the name {Host} does not lead to a gateway of this cluster",
+                    StringComparison.Ordinal
+                ),
+            () => cluster.ManagerProcess.Output
+        );
         await pebble.SetAddressAsync(First);
 
         string? issued = null;
-        await cluster.WaitUntilAsync("the other gateway serves HTTPS", async () => (issued = await FindCertificateAsync(pebble, First, Host)) is not null);
+        await cluster.WaitUntilAsync("the other gateway serves HTTPS", async () =>
+            (issued = await FindCertificateAsync(pebble, First, Host)) is not null
+        );
         await cluster.WaitUntilAsync("the certificate is renewed", async () =>
         {
             string? current = await FindCertificateAsync(pebble, First, Host);
@@ -68,15 +113,43 @@ public sealed class HttpsTests
     public async Task Request_ServiceHasScaledToZero_StartsATask()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, _ =>
-        [
-            "--executor", "process", "--process-user", Environment.UserName, "--gateway",
-            "--gateway-http", $"{First}:{_http}", "--gateway-https", $"{First}:{_https}",
-        ]);
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "shop", "--runtime", "process", "--command", Tool.Replica, "--running-when-listening",
-            "--host", Host, "--replicas", "0..2", "--scale-on", "connections=10", "--label", "swarm.scale.window=1s")).Succeeded();
+            [
+                "--executor",
+                "process",
+                "--process-user",
+                Environment.UserName,
+                "--gateway",
+                "--gateway-http",
+                $"{First}:{_http}",
+                "--gateway-https",
+                $"{First}:{_https}",
+            ]
+        );
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "shop",
+                "--runtime",
+                "process",
+                "--command",
+                Tool.Replica,
+                "--running-when-listening",
+                "--host",
+                Host,
+                "--replicas",
+                "0..2",
+                "--scale-on",
+                "connections=10",
+                "--label",
+                "swarm.scale.window=1s"
+            )
+        ).Succeeded();
         using var http = new HttpClient { DefaultRequestHeaders = { Host = Host }, Timeout = TestLimits.Hang };
-        await cluster.WaitUntilAsync("the service responds", async () => (await http.GetAsync($"http://{First}:{_http}/")).IsSuccessStatusCode);
+        await cluster.WaitUntilAsync("the service responds", async () =>
+            (await http.GetAsync($"http://{First}:{_http}/")).IsSuccessStatusCode
+        );
         await cluster.WaitForReplicasAsync("shop", "0/0");
 
         Assert.StartsWith("service shop\n", await http.GetStringAsync($"http://{First}:{_http}/"), StringComparison.Ordinal);
@@ -93,9 +166,17 @@ public sealed class HttpsTests
             string printed = await DocumentedCode.RunAsync(
                 "docs/https.md",
                 "AddSwarmGateway()",
-                ("AddSwarmNode()", $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{TestCluster.FreePort()}\"))"),
-                ("AddSwarmGateway()", $"AddSwarmGateway(new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https}))"),
-                ("await builder.Build().RunAsync();", $$"""
+                (
+                    "AddSwarmNode()",
+                    $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{TestCluster.FreePort()}\"))"
+                ),
+                (
+                    "AddSwarmGateway()",
+                    $"AddSwarmGateway(new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https}))"
+                ),
+                (
+                    "await builder.Build().RunAsync();",
+                    $$"""
                     using IHost host = builder.Build();
                     await host.StartAsync();
                     using var http = new HttpClient { DefaultRequestHeaders = { Host = "{{Host}}" } };
@@ -104,7 +185,9 @@ public sealed class HttpsTests
                     while (!(await http.GetAsync("http://127.0.0.1:{{_http}}/")).IsSuccessStatusCode && await timer.WaitForNextTickAsync(limit.Token)) { }
                     Console.WriteLine(await http.GetStringAsync("http://127.0.0.1:{{_http}}/"));
                     await host.StopAsync();
-                    """));
+                    """
+                )
+            );
 
             Assert.StartsWith("Hello from shop.", printed, StringComparison.Ordinal);
         }
@@ -119,27 +202,30 @@ public sealed class HttpsTests
     {
         var policy = new X509ChainPolicy
         {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
             VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
         };
         policy.CustomTrustStore.ImportFromPemFile(pebble.IssuingRoot);
         string? thumbprint = null;
-        using var client = new HttpClient(new SocketsHttpHandler
-        {
-            UseProxy = false,
-            SslOptions = { CertificateChainPolicy = policy, AllowTlsResume = false },
-            PlaintextStreamFilter = (context, _) =>
+        using var client = new HttpClient(
+            new SocketsHttpHandler
             {
-                thumbprint = ((SslStream)context.PlaintextStream).RemoteCertificate!.GetCertHashString();
-                return ValueTask.FromResult(context.PlaintextStream);
-            },
-            ConnectCallback = async (_, cancellationToken) =>
-            {
-                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
-                await socket.ConnectAsync(IPAddress.Parse(gateway), _https, cancellationToken);
-                return new NetworkStream(socket, ownsSocket: true);
-            },
-        });
+                UseProxy = false,
+                SslOptions = { CertificateChainPolicy = policy, AllowTlsResume = false },
+                PlaintextStreamFilter = (context, _) =>
+                {
+                    thumbprint = ((SslStream)context.PlaintextStream).RemoteCertificate!.GetCertHashString();
+                    return ValueTask.FromResult(context.PlaintextStream);
+                },
+                ConnectCallback = async (_, cancellationToken) =>
+                {
+                    var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+                    await socket.ConnectAsync(IPAddress.Parse(gateway), _https, cancellationToken);
+                    return new NetworkStream(socket, ownsSocket: true);
+                },
+            }
+        );
         try
         {
             using HttpResponseMessage response = await client.GetAsync($"https://{host}/");

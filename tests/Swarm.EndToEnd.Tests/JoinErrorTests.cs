@@ -11,12 +11,10 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     private readonly TestCluster _cluster = fixture.Cluster;
 
     [Fact]
-    public Task NoToken_SaysHowToGetOne() =>
-        RejectedAsync(["--join-addr", _cluster.Address], "join token", "swarmctl cluster inspect");
+    public Task NoToken_SaysHowToGetOne() => RejectedAsync(["--join-addr", _cluster.Address], "join token", "swarmctl cluster inspect");
 
     [Fact]
-    public Task TokenWithoutAddress_SaysThatTheAddressIsMissing() =>
-        RejectedAsync(["--join-token", _cluster.WorkerToken], "--join-addr");
+    public Task TokenWithoutAddress_SaysThatTheAddressIsMissing() => RejectedAsync(["--join-token", _cluster.WorkerToken], "--join-addr");
 
     [Fact]
     public Task WrongSecret_IsRejected() =>
@@ -24,26 +22,46 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
 
     [Fact]
     public Task TruncatedToken_IsRejectedBeforeAnythingIsDialled() =>
-        RejectedAsync(["--join-addr", "127.0.0.1:1", "--join-token", _cluster.WorkerToken[..^7]], "token", "too short", "swarmctl cluster inspect");
+        RejectedAsync(
+            ["--join-addr", "127.0.0.1:1", "--join-token", _cluster.WorkerToken[..^7]],
+            "token",
+            "too short",
+            "swarmctl cluster inspect"
+        );
 
     [Fact]
     public Task NotAToken_IsRejected() =>
-        RejectedAsync(["--join-addr", _cluster.Address, "--join-token", "let-me-in"], "not a join token", "SWMTKN-", "swarmctl cluster inspect");
+        RejectedAsync(
+            ["--join-addr", _cluster.Address, "--join-token", "let-me-in"],
+            "not a join token",
+            "SWMTKN-",
+            "swarmctl cluster inspect"
+        );
 
     [Fact]
     public async Task TokenOfAnotherCluster_IsRejectedByTheDigestOfItsRoot()
     {
         await using TestCluster other = await TestCluster.StartAsync(workers: 0);
 
-        await RejectedAsync(["--join-addr", _cluster.Address, "--join-token", other.WorkerToken], "token",
-            "does not belong to this cluster", "digest", "check the address");
+        await RejectedAsync(
+            ["--join-addr", _cluster.Address, "--join-token", other.WorkerToken],
+            "token",
+            "does not belong to this cluster",
+            "digest",
+            "check the address"
+        );
     }
 
     [Fact]
     public Task ManagerUnreachable_SaysWhichAddress()
     {
         string address = $"127.0.0.1:{TestCluster.FreePort()}";
-        return RejectedAsync(["--join-addr", address, "--join-token", _cluster.WorkerToken], address, "cannot connect", "check the address");
+        return RejectedAsync(
+            ["--join-addr", address, "--join-token", _cluster.WorkerToken],
+            address,
+            "cannot connect",
+            "check the address"
+        );
     }
 
     [Fact]
@@ -55,7 +73,15 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         string before = await File.ReadAllTextAsync(Path.Combine(state, "certificates", "swarm-node.crt"));
 
         await using NodeProcess node = NodeProcess.Start(
-            "-d", state, "--executor", "process", "--join-addr", _cluster.Address, "--join-token", _cluster.WorkerToken);
+            "-d",
+            state,
+            "--executor",
+            "process",
+            "--join-addr",
+            _cluster.Address,
+            "--join-token",
+            _cluster.WorkerToken
+        );
         string output = await node.WaitForExitAsync();
 
         AssertOneError(node, output, state, "another cluster");
@@ -89,17 +115,32 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         listener.Start();
         string address = listener.LocalEndpoint.ToString()!;
 
-        await RejectedAsync(["--listen-remote-api", address, "--listen-control-api", Path.Combine(_cluster.Directory, "x.sock")], address, "in use");
+        await RejectedAsync(
+            ["--listen-remote-api", address, "--listen-control-api", Path.Combine(_cluster.Directory, "x.sock")],
+            address,
+            "in use"
+        );
     }
 
     [Fact]
-    public Task SocketInUse_SaysWhich() => RejectedAsync(
-        ["--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", _cluster.Socket], _cluster.Socket, "in use");
+    public Task SocketInUse_SaysWhich() =>
+        RejectedAsync(
+            ["--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", _cluster.Socket],
+            _cluster.Socket,
+            "in use"
+        );
 
     [Fact]
-    public Task SocketPathTooLong_SaysTheLimit() => RejectedAsync(
-        ["--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", Path.Combine(_cluster.Directory, new string('s', 120))],
-        "107");
+    public Task SocketPathTooLong_SaysTheLimit() =>
+        RejectedAsync(
+            [
+                "--listen-remote-api",
+                $"127.0.0.1:{TestCluster.FreePort()}",
+                "--listen-control-api",
+                Path.Combine(_cluster.Directory, new string('s', 120)),
+            ],
+            "107"
+        );
 
     [Fact]
     public async Task NoEngine_StartsAndSaysHowToRunProcesses()
@@ -107,13 +148,24 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
         string engine = Path.Combine(cluster.Directory, "no-engine.sock");
         await using NodeProcess node = NodeProcess.StartProgram(
-            Tool.Path("swarmd"), [KeyValuePair.Create("DOCKER_HOST", $"unix://{engine}")], "-d", Path.Combine(cluster.Directory, "engineless"),
-            "--join-addr", cluster.Address, "--join-token", cluster.WorkerToken, "--hostname", "engineless");
+            Tool.Path("swarmd"),
+            [KeyValuePair.Create("DOCKER_HOST", $"unix://{engine}")],
+            "-d",
+            Path.Combine(cluster.Directory, "engineless"),
+            "--join-addr",
+            cluster.Address,
+            "--join-token",
+            cluster.WorkerToken,
+            "--hostname",
+            "engineless"
+        );
 
-        await cluster.WaitUntilAsync("swarmd prints what to do without an engine", () => Task.FromResult(
-            Regex.IsMatch(node.Output, $"Warning: no Docker Engine responds at unix://{engine}\\. .*--executor process")));
+        await cluster.WaitUntilAsync("swarmd prints what to do without an engine", () =>
+            Task.FromResult(Regex.IsMatch(node.Output, $"Warning: no Docker Engine responds at unix://{engine}\\. .*--executor process"))
+        );
         await cluster.WaitUntilAsync("the node still joined", async () =>
-            (await cluster.CtlAsync("node", "ls")).Output.Contains("engineless", StringComparison.Ordinal));
+            (await cluster.CtlAsync("node", "ls")).Output.Contains("engineless", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -130,8 +182,17 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
         string socket = Path.Combine(cluster.Directory, "worker.sock");
         int port = TestCluster.FreePort();
-        cluster.Start("node-2", "--join-addr", cluster.Address, "--join-token", cluster.WorkerToken,
-            "--listen-control-api", socket, "--listen-remote-api", $"127.0.0.1:{port}");
+        cluster.Start(
+            "node-2",
+            "--join-addr",
+            cluster.Address,
+            "--join-token",
+            cluster.WorkerToken,
+            "--listen-control-api",
+            socket,
+            "--listen-remote-api",
+            $"127.0.0.1:{port}"
+        );
         await cluster.WaitForNodesAsync(2);
 
         Assert.False(File.Exists(socket));

@@ -34,7 +34,19 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             _ended.Add(before);
         }
 
-        string[] args = ["--id", $"{id}", "--peers", Peers(peers), "--data", Data(id), "--http", HttpAddress(id), "--snapshot-entries", "50"];
+        string[] args =
+        [
+            "--id",
+            $"{id}",
+            "--peers",
+            Peers(peers),
+            "--data",
+            Data(id),
+            "--http",
+            HttpAddress(id),
+            "--snapshot-entries",
+            "50",
+        ];
         string[] first = Directory.Exists(Data(id)) || more.Length > 0 ? [] : ["--new"];
         _members[id] = NodeProcess.StartProgram(Tool.Path("RaftKeyValue"), [], [.. args, .. first, .. more]);
     }
@@ -67,7 +79,8 @@ internal sealed class KeyValueGroup : IAsyncDisposable
 
                 return said.Count == 1 && int.TryParse(said.Single(), out leader) && among.Contains(leader);
             },
-            state: StateAsync);
+            state: StateAsync
+        );
         return leader;
     }
 
@@ -94,7 +107,11 @@ internal sealed class KeyValueGroup : IAsyncDisposable
 
     /// <summary>Sends a request. Repeats it while the member is unavailable, for example because it knows no leader.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendUntilAvailableAsync(
-        HttpMethod method, int id, string path, string? body = null)
+        HttpMethod method,
+        int id,
+        string path,
+        string? body = null
+    )
     {
         (HttpStatusCode Status, string Body) answer = default;
         await Eventually.TrueAsync(
@@ -111,12 +128,18 @@ internal sealed class KeyValueGroup : IAsyncDisposable
                     return false;
                 }
             },
-            state: StateAsync);
+            state: StateAsync
+        );
         return answer;
     }
 
     public async Task<(HttpStatusCode Status, string Body)> SendAsync(
-        HttpMethod method, int id, string path, string? body = null, CancellationToken cancellationToken = default)
+        HttpMethod method,
+        int id,
+        string path,
+        string? body = null,
+        CancellationToken cancellationToken = default
+    )
     {
         using var request = new HttpRequestMessage(method, $"http://{HttpAddress(id)}/{path}");
         request.Content = body is null ? null : new ByteArrayContent(Encoding.UTF8.GetBytes(body));
@@ -158,7 +181,9 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         var text = new StringBuilder();
         foreach ((int id, NodeProcess member) in _members)
         {
-            text.AppendLine($"-- {id}: leader {await FieldAsync(id, "leader")}, applied {await FieldAsync(id, "applied")}\n{member.Output}");
+            text.AppendLine(
+                $"-- {id}: leader {await FieldAsync(id, "leader")}, applied {await FieldAsync(id, "applied")}\n{member.Output}"
+            );
         }
 
         return text.ToString();

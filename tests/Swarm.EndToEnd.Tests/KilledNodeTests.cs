@@ -58,8 +58,18 @@ public sealed class KilledNodeTests
     public async Task ManagerRestarted_InTheMiddleOfARollout_RemembersEverything_AndTasksRunOn()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
-        (await cluster.CreateSleeperAsync("sleep", 4, "--constraint", "node.hostname==node-2", "--update-parallelism", "1",
-            "--update-delay", "10m")).Succeeded();
+        (
+            await cluster.CreateSleeperAsync(
+                "sleep",
+                4,
+                "--constraint",
+                "node.hostname==node-2",
+                "--update-parallelism",
+                "1",
+                "--update-delay",
+                "10m"
+            )
+        ).Succeeded();
         await cluster.WaitForReplicasAsync("sleep", "4/4");
         (await cluster.CtlAsync("service", "update", "sleep", "--env", "A=1")).Succeeded();
 

@@ -26,9 +26,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             await UntilManagersAsync(4);
             (await _cluster.CtlAsync("node", "demote", "node-4")).Succeeded();
             await UntilManagersAsync(3);
-            await _cluster.WaitUntilAsync(
-                "node-4 has no files of the manager",
-                () => Task.FromResult(!File.Exists(Path.Combine(_cluster.StateOf("node-4"), "manager-keys"))));
+            await _cluster.WaitUntilAsync("node-4 has no files of the manager", () =>
+                Task.FromResult(!File.Exists(Path.Combine(_cluster.StateOf("node-4"), "manager-keys")))
+            );
             await _cluster.WaitForNodesAsync(4);
         }
     }
@@ -38,11 +38,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     {
         await StartThreeAsync();
         (await _cluster.CtlAsync("cluster", "update", "default", "--autolock")).Succeeded();
-        string key = (await _cluster.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output
-            .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).First(w => w.StartsWith("SWMKEY-1-", StringComparison.Ordinal));
+        string key = (await _cluster.CtlAsync("cluster", "unlock-key", "default"))
+            .Succeeded()
+            .Output.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            .First(w => w.StartsWith("SWMKEY-1-", StringComparison.Ordinal));
         string file = Path.Combine(_cluster.StateOf("node-3"), "certificates", "swarm-node.key");
-        await _cluster.WaitUntilAsync(
-            "node-3 is locked", async () => (await File.ReadAllTextAsync(file)).Contains("SEALED", StringComparison.OrdinalIgnoreCase));
+        await _cluster.WaitUntilAsync("node-3 is locked", async () =>
+            (await File.ReadAllTextAsync(file)).Contains("SEALED", StringComparison.OrdinalIgnoreCase)
+        );
         await StopAsync("node-3");
 
         NodeProcess without = Start("node-3");
@@ -57,7 +60,11 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         // As the Debian package does. The file is missing until somebody creates it.
         string keyFile = _cluster.StateOf("node-3") + ".key";
         NodeProcess withoutFile = Start("node-3", "--unlock-key-file", keyFile);
-        Assert.Contains($"this manager is locked, and {keyFile} does not exist", await withoutFile.WaitForExitAsync(), StringComparison.Ordinal);
+        Assert.Contains(
+            $"this manager is locked, and {keyFile} does not exist",
+            await withoutFile.WaitForExitAsync(),
+            StringComparison.Ordinal
+        );
         await File.WriteAllTextAsync(keyFile, key + "\n", TestContext.Current.CancellationToken);
         Start("node-3", "--unlock-key-file", keyFile);
         await UntilAnswersAsync("node-3");
@@ -83,7 +90,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         foreach (string gone in new[] { "node-2", "node-3" })
         {
             (await _cluster.CtlAsync("node", "demote", gone)).Succeeded();
-            await _cluster.WaitUntilAsync($"{gone} can be removed", async () => (await _cluster.CtlAsync("node", "rm", gone, "--force")).ExitCode == 0);
+            await _cluster.WaitUntilAsync($"{gone} can be removed", async () =>
+                (await _cluster.CtlAsync("node", "rm", gone, "--force")).ExitCode == 0
+            );
         }
 
         // After a restart without --force-new-cluster, node-1 is an ordinary manager, and other managers can join.
@@ -100,8 +109,16 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         await StartThreeAsync();
         await StopAsync("node-3");
 
-        await using NodeProcess leaving = NodeProcess.Start(
-            ["leave", "-d", _cluster.StateOf("node-3"), "--hostname", "node-3", "--executor", "process", .. _flags["node-3"]]);
+        await using NodeProcess leaving = NodeProcess.Start([
+            "leave",
+            "-d",
+            _cluster.StateOf("node-3"),
+            "--hostname",
+            "node-3",
+            "--executor",
+            "process",
+            .. _flags["node-3"],
+        ]);
         string said = await leaving.WaitForExitAsync();
 
         Assert.True(leaving.ExitCode == 0, said);
@@ -120,11 +137,23 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         string state = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
         try
         {
-            await using NodeProcess node = NodeProcess.Start(["-d", state, "--executor", "process", "--listen-control-api", "", .. flags.Split(' ')]);
+            await using NodeProcess node = NodeProcess.Start([
+                "-d",
+                state,
+                "--executor",
+                "process",
+                "--listen-control-api",
+                "",
+                .. flags.Split(' '),
+            ]);
             string said = await node.WaitForExitAsync();
 
             Assert.Equal(1, node.ExitCode);
-            Assert.Contains(words, Assert.Single(said.Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal)), StringComparison.Ordinal);
+            Assert.Contains(
+                words,
+                Assert.Single(said.Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal)),
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -158,13 +187,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
     private async Task StopAsync(string name) => Assert.Equal(0, await _processes[name].StopAsync());
 
-    private Task UntilAnswersAsync(string name) => _cluster.WaitUntilAsync(
-        $"{name} answers",
-        async () => (await Swarmctl.RunAsync(SocketOf(name), "node", "ls")).ExitCode == 0);
+    private Task UntilAnswersAsync(string name) =>
+        _cluster.WaitUntilAsync($"{name} answers", async () => (await Swarmctl.RunAsync(SocketOf(name), "node", "ls")).ExitCode == 0);
 
-    private Task UntilManagersAsync(int count) => _cluster.WaitUntilAsync(
-        $"{count} managers answer",
-        async () => (await _cluster.CtlAsync("node", "ls")).Rows.Count(r => r.Any(c => c.StartsWith("REACHABLE", StringComparison.Ordinal))) == count);
+    private Task UntilManagersAsync(int count) =>
+        _cluster.WaitUntilAsync($"{count} managers answer", async () =>
+            (await _cluster.CtlAsync("node", "ls")).Rows.Count(r => r.Any(c => c.StartsWith("REACHABLE", StringComparison.Ordinal)))
+            == count
+        );
 
     private string SocketOf(string name) => name == "node-1" ? _cluster.Socket : Path.Combine(_cluster.StateOf(name), "swarm.sock");
 }

@@ -38,12 +38,12 @@ public sealed class ManagersTests
 
         await cluster.ManagerProcess.KillAsync();
 
-        await cluster.WaitUntilAsync(
-            "the second manager accepts an update",
-            async () => (await Swarmctl.RunAsync(second, "service", "update", "sleep", "--replicas", "5")).ExitCode == 0);
-        await cluster.WaitUntilAsync(
-            "the third manager shows five tasks of the workers",
-            async () => (await Swarmctl.RunAsync(third, "service", "ls")).Rows.Any(r => r[1] == "sleep" && r[3] == "5/5"));
+        await cluster.WaitUntilAsync("the second manager accepts an update", async () =>
+            (await Swarmctl.RunAsync(second, "service", "update", "sleep", "--replicas", "5")).ExitCode == 0
+        );
+        await cluster.WaitUntilAsync("the third manager shows five tasks of the workers", async () =>
+            (await Swarmctl.RunAsync(third, "service", "ls")).Rows.Any(r => r[1] == "sleep" && r[3] == "5/5")
+        );
         ToolResult after = (await Swarmctl.RunAsync(third, "task", "ls")).Succeeded();
         Assert.All(tasks, id => Assert.Contains(after.Rows, r => r[0] == id && r[2] == "RUNNING" && r[3] == "RUNNING"));
 
@@ -62,8 +62,9 @@ public sealed class ManagersTests
 
         NodeProcess again = cluster.StartManager();
 
-        await cluster.WaitUntilAsync(
-            "the manager prints what is missing", () => Task.FromResult(again.Output.Contains("missing in", StringComparison.Ordinal)));
+        await cluster.WaitUntilAsync("the manager prints what is missing", () =>
+            Task.FromResult(again.Output.Contains("missing in", StringComparison.Ordinal))
+        );
         Assert.Contains("swarmctl node demote", again.Output, StringComparison.Ordinal);
     }
 
@@ -71,8 +72,16 @@ public sealed class ManagersTests
     {
         string socket = Path.Combine(cluster.Directory, name, "swarm.sock");
         cluster.Start(
-            name, "--join-addr", cluster.Address, "--join-token", cluster.ManagerToken, "--listen-control-api", socket,
-            "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}");
+            name,
+            "--join-addr",
+            cluster.Address,
+            "--join-token",
+            cluster.ManagerToken,
+            "--listen-control-api",
+            socket,
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}"
+        );
         await cluster.WaitUntilAsync($"{name} answers", async () => (await Swarmctl.RunAsync(socket, "node", "ls")).ExitCode == 0);
         return socket;
     }

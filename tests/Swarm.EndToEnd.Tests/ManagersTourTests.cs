@@ -13,7 +13,13 @@ public sealed class ManagersTourTests
         var environment = new Dictionary<string, string> { ["SWARM_WALKTHROUGH_ADDRESS"] = $"127.77.{Environment.ProcessId % 250}.1:4242" };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "run.sh"), environment, "--managers", "3", "--once", "--no-compile");
+            Path.Combine(Tool.Root, "run.sh"),
+            environment,
+            "--managers",
+            "3",
+            "--once",
+            "--no-compile"
+        );
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps converged", tour.Output, StringComparison.Ordinal);

@@ -20,8 +20,12 @@ public sealed class MetricsListenerTests : IDisposable
         string metrics = "";
         string[] expected =
         [
-            "swarm_manager_leading", "swarm_cluster_nodes", "swarm_raft_disk_size_bytes", "swarm_store_turn_duration_seconds_bucket",
-            "http_server_request_duration_seconds_count", "dotnet_gc_collections_total",
+            "swarm_manager_leading",
+            "swarm_cluster_nodes",
+            "swarm_raft_disk_size_bytes",
+            "swarm_store_turn_duration_seconds_bucket",
+            "http_server_request_duration_seconds_count",
+            "dotnet_gc_collections_total",
         ];
         await Eventually.TrueAsync(
             $"all of {string.Join(", ", expected)}",
@@ -38,7 +42,8 @@ public sealed class MetricsListenerTests : IDisposable
 
                 return Array.TrueForAll(expected, e => metrics.Contains($"\n{e}", StringComparison.Ordinal));
             },
-            () => Task.FromResult($"{metrics}\n{node.Output}"));
+            () => Task.FromResult($"{metrics}\n{node.Output}")
+        );
 
         Assert.Equal(0, await node.StopAsync());
     }
@@ -48,7 +53,9 @@ public sealed class MetricsListenerTests : IDisposable
     {
         string address = $"127.0.0.1:{TestCluster.FreePort()}";
         string document = await File.ReadAllTextAsync(
-            Path.Combine(Tool.Root, "docs", "observability.md"), TestContext.Current.CancellationToken);
+            Path.Combine(Tool.Root, "docs", "observability.md"),
+            TestContext.Current.CancellationToken
+        );
         string options = Regex.Match(document, "(?m)^swarmd (.+)$").Groups[1].Value;
         await using NodeProcess node = StartWith(options.Replace("127.0.0.1:9323", address, StringComparison.Ordinal).Split(' '));
         using var http = new HttpClient { Timeout = TestLimits.Hang };
@@ -60,7 +67,9 @@ public sealed class MetricsListenerTests : IDisposable
                 try
                 {
                     using HttpResponseMessage response = await http.GetAsync(
-                        new Uri($"http://{address}/readyz"), TestContext.Current.CancellationToken);
+                        new Uri($"http://{address}/readyz"),
+                        TestContext.Current.CancellationToken
+                    );
                     ready = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
                     // On a slow machine, the node is degraded until its networks have started. This response has the status 200, too.
@@ -71,25 +80,39 @@ public sealed class MetricsListenerTests : IDisposable
                     return false; // The program is still starting.
                 }
             },
-            () => Task.FromResult($"{ready}\n{node.Output}"));
+            () => Task.FromResult($"{ready}\n{node.Output}")
+        );
         Assert.StartsWith("healthy: session with the manager at ", ready, StringComparison.Ordinal);
         Assert.Equal("ok\n", await http.GetStringAsync($"http://{address}/healthz", TestContext.Current.CancellationToken));
 
         string metrics = "";
         await Eventually.TrueAsync(
             "the manager completes its first call",
-            async () => (metrics = await http.GetStringAsync($"http://{address}/metrics", TestContext.Current.CancellationToken))
-                .Contains("grpc_code=\"OK\"", StringComparison.Ordinal),
-            () => Task.FromResult(metrics));
+            async () =>
+                (metrics = await http.GetStringAsync($"http://{address}/metrics", TestContext.Current.CancellationToken)).Contains(
+                    "grpc_code=\"OK\"",
+                    StringComparison.Ordinal
+                ),
+            () => Task.FromResult(metrics)
+        );
 
         string[] expected =
         [
-            @"swarm_node_info\{[^}]*node_id=""[a-z0-9]{25}""[^}]*\} 1", @"swarm_node_manager(\{[^}]*\})? 1", @"swarm_manager_leader(\{[^}]*\})? 1",
-            @"swarm_manager_nodes\{[^}]*state=""ready""[^}]*\} 1", @"swarm_manager_nodes\{[^}]*state=""down""[^}]*\} 0",
-            @"swarm_manager_tasks_total\{[^}]*state=""running""[^}]*\} 0", @"swarm_manager_services_total(\{[^}]*\})? 0",
-            @"swarm_manager_networks_total(\{[^}]*\})? [1-9]", @"swarm_manager_secrets_total(\{[^}]*\})? 0",
-            @"swarm_manager_configs_total(\{[^}]*\})? 0", "swarm_raft_transaction_latency_seconds_count", "swarm_store_write_tx_latency_seconds_count",
-            @"grpc_server_handled_total\{[^}]*grpc_code=""OK""", "grpc_server_handling_seconds_bucket", "swarm_raft_commit_duration_seconds_bucket",
+            @"swarm_node_info\{[^}]*node_id=""[a-z0-9]{25}""[^}]*\} 1",
+            @"swarm_node_manager(\{[^}]*\})? 1",
+            @"swarm_manager_leader(\{[^}]*\})? 1",
+            @"swarm_manager_nodes\{[^}]*state=""ready""[^}]*\} 1",
+            @"swarm_manager_nodes\{[^}]*state=""down""[^}]*\} 0",
+            @"swarm_manager_tasks_total\{[^}]*state=""running""[^}]*\} 0",
+            @"swarm_manager_services_total(\{[^}]*\})? 0",
+            @"swarm_manager_networks_total(\{[^}]*\})? [1-9]",
+            @"swarm_manager_secrets_total(\{[^}]*\})? 0",
+            @"swarm_manager_configs_total(\{[^}]*\})? 0",
+            "swarm_raft_transaction_latency_seconds_count",
+            "swarm_store_write_tx_latency_seconds_count",
+            @"grpc_server_handled_total\{[^}]*grpc_code=""OK""",
+            "grpc_server_handling_seconds_bucket",
+            "swarm_raft_commit_duration_seconds_bucket",
         ];
         Assert.All(expected, e => Assert.Matches($"(?m)^{e}", metrics));
     }
@@ -113,8 +136,9 @@ public sealed class MetricsListenerTests : IDisposable
         await using NodeProcess node = Start(other.LocalEndpoint.ToString()!);
 
         // If another test runs a node, this node also logs that it cannot connect tasks to networks.
-        string error = Assert.Single(
-            (await node.WaitForExitAsync()).Split('\n'), static l => l.StartsWith("Error: ", StringComparison.Ordinal));
+        string error = Assert.Single((await node.WaitForExitAsync()).Split('\n'), static l =>
+            l.StartsWith("Error: ", StringComparison.Ordinal)
+        );
 
         Assert.StartsWith($"Error: cannot serve metrics at {other.LocalEndpoint}: ", error, StringComparison.Ordinal);
         Assert.EndsWith("Set another address with --listen-metrics IP:PORT.", error, StringComparison.Ordinal);
@@ -123,10 +147,18 @@ public sealed class MetricsListenerTests : IDisposable
 
     private NodeProcess Start(string metrics) => StartWith("--listen-metrics", metrics);
 
-    private NodeProcess StartWith(params string[] options) => NodeProcess.Start(
-    [
-        "-d", Path.Combine(_home, "node"), "--executor", "process", "--process-user", Environment.UserName,
-        "--listen-control-api", Path.Combine(_home, "swarm.sock"), "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}",
-        .. options,
-    ]);
+    private NodeProcess StartWith(params string[] options) =>
+        NodeProcess.Start([
+            "-d",
+            Path.Combine(_home, "node"),
+            "--executor",
+            "process",
+            "--process-user",
+            Environment.UserName,
+            "--listen-control-api",
+            Path.Combine(_home, "swarm.sock"),
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
+            .. options,
+        ]);
 }

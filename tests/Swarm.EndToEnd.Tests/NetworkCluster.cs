@@ -49,16 +49,19 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
             await WaitUntilAsync("the manager responds", async () => (await CtlAsync("cluster", "inspect", "default")).ExitCode == 0);
             Client = new SwarmClient(ControlSocket);
             await Client.SetHeartbeatPeriodAsync(Heartbeats.LongPeriod);
-            string token = (await CtlAsync("cluster", "inspect", "default")).Succeeded().Lines
-                .Single(static l => l.Contains("Worker:", StringComparison.Ordinal)).Split(':', 2)[1].Trim();
+            string token = (await CtlAsync("cluster", "inspect", "default"))
+                .Succeeded()
+                .Lines.Single(static l => l.Contains("Worker:", StringComparison.Ordinal))
+                .Split(':', 2)[1]
+                .Trim();
             for (int host = 2; host <= Hosts; host++)
             {
                 Start(host, "--join-addr", ManagerAddress, "--join-token", token);
             }
 
-            await WaitUntilAsync(
-                "all nodes are READY, with their names",
-                async () => (await CtlAsync("node", "ls")).Rows.Count(static r => r is [_, _, "ACCEPTED", "READY", ..]) == Hosts);
+            await WaitUntilAsync("all nodes are READY, with their names", async () =>
+                (await CtlAsync("node", "ls")).Rows.Count(static r => r is [_, _, "ACCEPTED", "READY", ..]) == Hosts
+            );
         }
         catch
         {
@@ -105,19 +108,22 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         Http.GetStringAsync($"http://192.168.77.{host}:{port}/", TestContext.Current.CancellationToken);
 
     /// <summary>Listens on a port of a host, as another program there does.</summary>
-    internal TcpListener Listen(int host, int port) => _hosts[host - 1].Run(() =>
-    {
-        var listener = new TcpListener(IPAddress.Any, port);
-        listener.Start();
-        return listener;
-    });
+    internal TcpListener Listen(int host, int port) =>
+        _hosts[host - 1]
+            .Run(() =>
+            {
+                var listener = new TcpListener(IPAddress.Any, port);
+                listener.Start();
+                return listener;
+            });
 
     /// <summary>Gets the address of a host for traffic between tasks.</summary>
     internal static string GetTunnelAddress(int host) => $"192.168.78.{host}";
 
     /// <summary>Gets whether a host receives traffic between tasks on the port that the cluster has set.</summary>
-    internal bool HasTunnel(int host) => _hosts[host - 1].Run(static () =>
-        File.ReadAllText("/proc/thread-self/net/udp").Contains($":{TunnelPort:X4} ", StringComparison.Ordinal));
+    internal bool HasTunnel(int host) =>
+        _hosts[host - 1]
+            .Run(static () => File.ReadAllText("/proc/thread-self/net/udp").Contains($":{TunnelPort:X4} ", StringComparison.Ordinal));
 
     /// <summary>Changes the largest packet that the switch sends to a host.</summary>
     internal void SetMtu(int host, int bytes)
@@ -129,8 +135,11 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     /// <summary>Creates a service of web servers that listen on port 8080 of all addresses. Waits until all its tasks respond.</summary>
     internal async Task CreateWebAsync(ServiceBuilder service)
     {
-        ServiceHandle created = await Client.Services.CreateAsync(service.Process(
-            static process => process.Command(Tool.Replica, "--address", "0.0.0.0", "--port", "8080").RunningWhenListening()));
+        ServiceHandle created = await Client.Services.CreateAsync(
+            service.Process(static process =>
+                process.Command(Tool.Replica, "--address", "0.0.0.0", "--port", "8080").RunningWhenListening()
+            )
+        );
         await created.WaitAsync();
     }
 
@@ -142,16 +151,18 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
             (await CtlAsync("service", "rm", service)).Succeeded();
         }
 
-        await WaitUntilAsync(
-            "the tasks have ended",
-            async () => !(await CtlAsync("task", "ls", "--all")).Rows.Any(r => services.Contains(r[1].Split('.')[0])));
+        await WaitUntilAsync("the tasks have ended", async () =>
+            !(await CtlAsync("task", "ls", "--all")).Rows.Any(r => services.Contains(r[1].Split('.')[0]))
+        );
     }
 
     internal Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Eventually.TrueAsync(what, condition, async () =>
-    {
-        IEnumerable<string> outputs = _nodes.Select((n, i) => $"--- node-{i + 1}\n{string.Join('\n', n.Output.Split('\n').TakeLast(25))}");
-        return $"{(await CtlAsync("node", "ls")).Output}\n{(await CtlAsync("task", "ls", "--all")).Output}\n{string.Join('\n', outputs)}";
-    });
+        {
+            IEnumerable<string> outputs = _nodes.Select(
+                (n, i) => $"--- node-{i + 1}\n{string.Join('\n', n.Output.Split('\n').TakeLast(25))}"
+            );
+            return $"{(await CtlAsync("node", "ls")).Output}\n{(await CtlAsync("task", "ls", "--all")).Output}\n{string.Join('\n', outputs)}";
+        });
 
     private void CreateHosts()
     {
@@ -175,32 +186,50 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         }
     }
 
-    private void Start(int host, params string[] args) => _nodes.Add(NodeProcess.StartProgram(
-        start => _hosts[host - 1].Run(start), Tool.Path("swarmd"), [],
-        [
-            "-d", Path.Combine(Directory, $"node-{host}"), "--hostname", $"node-{host}", "--executor", "process",
-            "--process-user", Environment.UserName, "--data-path-addr", GetTunnelAddress(host), .. args,
-        ]));
+    private void Start(int host, params string[] args) =>
+        _nodes.Add(
+            NodeProcess.StartProgram(
+                start => _hosts[host - 1].Run(start),
+                Tool.Path("swarmd"),
+                [],
+                [
+                    "-d",
+                    Path.Combine(Directory, $"node-{host}"),
+                    "--hostname",
+                    $"node-{host}",
+                    "--executor",
+                    "process",
+                    "--process-user",
+                    Environment.UserName,
+                    "--data-path-addr",
+                    GetTunnelAddress(host),
+                    .. args,
+                ]
+            )
+        );
 
-    private HttpClient CreateHttpClient() => new(new SocketsHttpHandler
-    {
-        PooledConnectionLifetime = TimeSpan.Zero,
-        ConnectCallback = async (context, cancellationToken) =>
+    private HttpClient CreateHttpClient() =>
+        new(
+            new SocketsHttpHandler
+            {
+                PooledConnectionLifetime = TimeSpan.Zero,
+                ConnectCallback = async (context, cancellationToken) =>
+                {
+                    Socket socket = _switch.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+                    try
+                    {
+                        await socket.ConnectAsync(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port, cancellationToken);
+                        return new NetworkStream(socket, ownsSocket: true);
+                    }
+                    catch
+                    {
+                        socket.Dispose();
+                        throw;
+                    }
+                },
+            }
+        )
         {
-            Socket socket = _switch.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
-            try
-            {
-                await socket.ConnectAsync(IPAddress.Parse(context.DnsEndPoint.Host), context.DnsEndPoint.Port, cancellationToken);
-                return new NetworkStream(socket, ownsSocket: true);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
-        },
-    })
-    {
-        Timeout = TestLimits.Hang,
-    };
+            Timeout = TestLimits.Hang,
+        };
 }

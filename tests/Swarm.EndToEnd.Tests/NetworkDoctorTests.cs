@@ -19,7 +19,8 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
         await Eventually.TrueAsync(
             "everything works",
             async () => (healthy = await cluster.CtlFromOutsideAsync("network", "doctor")).ExitCode == 0,
-            () => Task.FromResult(healthy.Output));
+            () => Task.FromResult(healthy.Output)
+        );
         Assert.Contains("No problems found.", healthy.Output, StringComparison.Ordinal);
         Assert.Matches(@"Checked 1 name, \d+ addresses and 1 published port from 3 nodes\.", healthy.Output);
 
@@ -33,7 +34,8 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
                 broken = await cluster.CtlFromOutsideAsync("network", "doctor", "--repair");
                 return !Regex.IsMatch(broken.Output, "between (tasks on )?node-1 and node-2");
             },
-            () => Task.FromResult(broken.Output));
+            () => Task.FromResult(broken.Output)
+        );
         cluster.SetMtu(host: 3, 1500);
 
         Assert.Equal(1, broken.ExitCode);

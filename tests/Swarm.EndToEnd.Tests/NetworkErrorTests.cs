@@ -14,8 +14,21 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
         string state = Path.Combine(cluster.Directory, "overlap");
 
         ToolResult result = await Tool.RunAsync(
-            "swarmd", null, "-d", state, "--executor", "process", "--listen-control-api", state + ".sock",
-            "--listen-remote-api", "127.0.0.1:0", "--default-addr-pool", "10.128.0.0/16", "--default-addr-pool", "10.128.4.0/22");
+            "swarmd",
+            null,
+            "-d",
+            state,
+            "--executor",
+            "process",
+            "--listen-control-api",
+            state + ".sock",
+            "--listen-remote-api",
+            "127.0.0.1:0",
+            "--default-addr-pool",
+            "10.128.0.0/16",
+            "--default-addr-pool",
+            "10.128.4.0/22"
+        );
 
         result.FailedWith("10.128.0.0/16", "10.128.4.0/22", "overlap");
         Assert.False(File.Exists(Path.Combine(state, "certificates", "swarm-node.crt")));
@@ -26,8 +39,11 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
     {
         (await cluster.CtlAsync("network", "create", "first", "--subnet", "10.91.0.0/24")).Succeeded();
 
-        (await cluster.CtlAsync("network", "create", "second", "--subnet", "10.91.0.128/25"))
-            .FailedWith("10.91.0.128/25", "overlaps", "first");
+        (await cluster.CtlAsync("network", "create", "second", "--subnet", "10.91.0.128/25")).FailedWith(
+            "10.91.0.128/25",
+            "overlaps",
+            "first"
+        );
         (await cluster.CtlAsync("network", "create", "first")).FailedWith("first", "already exists");
         (await cluster.CtlAsync("network", "rm", "third")).FailedWith("third", "not found");
         (await cluster.CtlAsync("network", "rm", "host")).FailedWith("host", "cannot be removed");
@@ -44,9 +60,11 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
         (await cluster.CtlAsync("network", "create", "small", "--subnet", "10.92.0.0/29")).Succeeded();
         (await CreateSleeperAsync("crowd", "--replicas", "8", "--network", "small")).Succeeded();
 
-        await cluster.WaitUntilAsync("a task shows the reason", async () => (await cluster.CtlAsync("task", "ls")).Lines
-            .Where(static l => l.Contains(" crowd.", StringComparison.Ordinal))
-            .Any(static l => l.Contains("network small has no free address", StringComparison.Ordinal)));
+        await cluster.WaitUntilAsync("a task shows the reason", async () =>
+            (await cluster.CtlAsync("task", "ls"))
+                .Lines.Where(static l => l.Contains(" crowd.", StringComparison.Ordinal))
+                .Any(static l => l.Contains("network small has no free address", StringComparison.Ordinal))
+        );
 
         // A full network does not prevent the check of others.
         (await cluster.CtlAsync("network", "create", "large")).Succeeded();
@@ -92,11 +110,26 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
 
         Assert.Equal(1, doctor.ExitCode);
         Assert.Contains(
-            "node-2 reports: Port 30091/tcp of this host is not published: another program uses it", doctor.Output, StringComparison.Ordinal);
+            "node-2 reports: Port 30091/tcp of this host is not published: another program uses it",
+            doctor.Output,
+            StringComparison.Ordinal
+        );
         Assert.Contains("Who can fix it: the administrator of node-2.", doctor.Output, StringComparison.Ordinal);
         await cluster.RemoveAsync("page");
     }
 
-    private Task<ToolResult> CreateSleeperAsync(string name, params string[] more) => cluster.CtlAsync(
-        ["service", "create", "--name", name, "--runtime", "process", "--command", "/bin/sleep", "--args", "100000", .. more]);
+    private Task<ToolResult> CreateSleeperAsync(string name, params string[] more) =>
+        cluster.CtlAsync([
+            "service",
+            "create",
+            "--name",
+            name,
+            "--runtime",
+            "process",
+            "--command",
+            "/bin/sleep",
+            "--args",
+            "100000",
+            .. more,
+        ]);
 }

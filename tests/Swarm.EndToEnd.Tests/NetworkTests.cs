@@ -33,13 +33,27 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
             echo end
             exec sleep 100000
             """;
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "client", "--runtime", "process", "--command", "/bin/sh", "--args=-c", "--args", Script,
-            "--network", "front")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "client",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/sh",
+                "--args=-c",
+                "--args",
+                Script,
+                "--network",
+                "front"
+            )
+        ).Succeeded();
         string log = "";
-        await cluster.WaitUntilAsync(
-            "the client finds web",
-            async () => (log = (await cluster.CtlAsync("service", "logs", "client")).Output).Contains("| end", StringComparison.Ordinal));
+        await cluster.WaitUntilAsync("the client finds web", async () =>
+            (log = (await cluster.CtlAsync("service", "logs", "client")).Output).Contains("| end", StringComparison.Ordinal)
+        );
         Assert.Contains("| service web", log, StringComparison.Ordinal);
         Assert.Contains("alias: service web", log, StringComparison.Ordinal);
         Assert.Matches(@"10\.\S+ +web\.[12]\.\w+\.front", log);
@@ -65,9 +79,9 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
         const string Script = "until curl -sf http://server:8080/; do sleep 0.1; done; getent ahosts server; echo end; exec sleep 100000";
         await CreateProcessAsync("client", "six", "/bin/sh", "-c", Script);
         string log = "";
-        await cluster.WaitUntilAsync(
-            "the client finds the server",
-            async () => (log = (await cluster.CtlAsync("service", "logs", "client")).Output).Contains("| end", StringComparison.Ordinal));
+        await cluster.WaitUntilAsync("the client finds the server", async () =>
+            (log = (await cluster.CtlAsync("service", "logs", "client")).Output).Contains("| end", StringComparison.Ordinal)
+        );
 
         Assert.Contains("| service server", log, StringComparison.Ordinal);
         Assert.Matches(@"\| fd[0-9a-f:]+ +STREAM", log);
@@ -140,18 +154,29 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task PageAboutTheClientAddress_DoesWhatItSays()
     {
-        string directory = Directory.CreateDirectory(Path.Combine(cluster.Directory, "page")).FullName, file = Path.Combine(directory, "commands.sh");
-        string server = $"--runtime process --command {Tool.Replica} --args=--address --args 0.0.0.0 --args=--port --args 80 --running-when-listening";
+        string directory = Directory.CreateDirectory(Path.Combine(cluster.Directory, "page")).FullName,
+            file = Path.Combine(directory, "commands.sh");
+        string server =
+            $"--runtime process --command {Tool.Replica} --args=--address --args 0.0.0.0 --args=--port --args 80 --running-when-listening";
         string script = DocumentedPage.CreateScript(
-            "docs/client-address.md", directory, ("--image traefik/whoami", server), ("192.0.2.", "192.168.77."),
-            ("RemoteAddr: 198.51.100.10", $"client {NetworkCluster.ClientAddress}"), ("RemoteAddr: ", "client "),
-            ("curl http", $"curl --retry {TestLimits.HangSeconds} --retry-all-errors --retry-delay 1 http"));
+            "docs/client-address.md",
+            directory,
+            ("--image traefik/whoami", server),
+            ("192.0.2.", "192.168.77."),
+            ("RemoteAddr: 198.51.100.10", $"client {NetworkCluster.ClientAddress}"),
+            ("RemoteAddr: ", "client "),
+            ("curl http", $"curl --retry {TestLimits.HangSeconds} --retry-all-errors --retry-delay 1 http")
+        );
         await File.WriteAllTextAsync(file, script, TestContext.Current.CancellationToken);
 
         ToolResult result = await cluster.RunFromOutsideAsync("bash", file);
 
         Assert.True(result.ExitCode == 0, result.Output);
-        Assert.Contains("are translated for 8080/tcp of whoami, because keep-address=false is set.", result.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "are translated for 8080/tcp of whoami, because keep-address=false is set.",
+            result.Output,
+            StringComparison.Ordinal
+        );
         await cluster.RemoveAsync("whoami");
     }
 
@@ -171,8 +196,12 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     {
         string server = $".Process(\"{Tool.Replica}\", \"--address\", \"0.0.0.0\", \"--port\", \"80\")";
         await DocumentedCode.RunAsync(
-            "docs/client.md", "NetworkBuilder.Overlay(", ("/var/run/swarmd.sock", cluster.ControlSocket),
-            (".Image(\"redis:8\")", ".Process(\"/bin/sleep\", \"100000\")"), (".Image(\"nginx:alpine\")", server));
+            "docs/client.md",
+            "NetworkBuilder.Overlay(",
+            ("/var/run/swarmd.sock", cluster.ControlSocket),
+            (".Image(\"redis:8\")", ".Process(\"/bin/sleep\", \"100000\")"),
+            (".Image(\"nginx:alpine\")", server)
+        );
 
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
         {

@@ -28,12 +28,16 @@ public sealed class NodeExampleTests : IDisposable
             document,
             words,
             (directory, $"{_home}/node"),
-            ("await builder.Build().RunAsync();", """
+            (
+                "await builder.Build().RunAsync();",
+                """
                 using IHost host = builder.Build();
                 await host.StartAsync();
                 Console.WriteLine(host.Services.GetRequiredService<Swarm.Hosting.SwarmNode>().Status.State.ToString());
                 await host.StopAsync();
-                """));
+                """
+            )
+        );
 
         Assert.Equal("Manager", printed.Trim());
     }
@@ -68,11 +72,14 @@ public sealed class NodeExampleTests : IDisposable
             "client.Tasks.ListAsync()",
             (
                 "HostApplicationBuilder builder = null!",
-                $"HostApplicationBuilder builder = {Support}.CreateBuilder(\"{_home}/node\", \"127.0.0.1:0\")"),
+                $"HostApplicationBuilder builder = {Support}.CreateBuilder(\"{_home}/node\", \"127.0.0.1:0\")"
+            ),
             (
                 "await host.StartAsync();",
-                $"await host.StartAsync(); await host.Services.GetRequiredService<SwarmClient>().Services.WaitAsync({Support}.ServiceName);"),
-            ("await host.WaitForShutdownAsync();", "await host.StopAsync();"));
+                $"await host.StartAsync(); await host.Services.GetRequiredService<SwarmClient>().Services.WaitAsync({Support}.ServiceName);"
+            ),
+            ("await host.WaitForShutdownAsync();", "await host.StopAsync();")
+        );
 
         Assert.Equal("idle Running", printed.Trim());
     }
@@ -89,12 +96,11 @@ public sealed class NodeExampleTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             Embedding,
             "IsClusterOptional",
-            (
-                "options.IsClusterOptional = true)",
-                $"{{ options.IsClusterOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
+            ("options.IsClusterOptional = true)", $"{{ options.IsClusterOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
             ("10.0.0.1:4242", address),
             ("SWMTKN-1-…", token),
-            ("await host.WaitForShutdownAsync();", "Console.WriteLine(node.Status.State.ToString()); await host.StopAsync();"));
+            ("await host.WaitForShutdownAsync();", "Console.WriteLine(node.Status.State.ToString()); await host.StopAsync();")
+        );
 
         Assert.Equal("Worker", printed.Trim());
         await manager.StopAsync();

@@ -16,14 +16,19 @@ public sealed class ObservabilityDocumentTests : IDisposable
             "AddPrometheusExporter",
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"),
-            ("await app.RunAsync(\"http://127.0.0.1:9323\");", $$"""
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
+            ),
+            (
+                "await app.RunAsync(\"http://127.0.0.1:9323\");",
+                $$"""
                 app.Urls.Add("http://127.0.0.1:{{TestCluster.FreePort()}}");
                 await app.StartAsync();
                 using var http = new HttpClient();
                 Console.WriteLine(await http.GetStringAsync(app.Urls.First() + "/metrics"));
                 await app.StopAsync();
-                """));
+                """
+            )
+        );
 
         Assert.Matches(@"(?m)^swarm_manager_leading\{[^}]*\} 1\b", printed);
         Assert.Matches(@"(?m)^swarm_raft_write_duration_seconds_count\{[^}]*swarm_raft_group=""managers""", printed);

@@ -20,7 +20,8 @@ public sealed class OwnExecutorDocumentTests : IDisposable
             ("127.0.0.1:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node")),
             ("/var/lib/app/folders", Path.Combine(_home, "folders")),
-            ("/srv/site", source));
+            ("/srv/site", source)
+        );
 
         Assert.Equal("2/2 copies", printed.Trim());
     }
@@ -46,6 +47,7 @@ public sealed class OwnExecutorDocumentTests : IDisposable
         Assert.Contains(
             code[code.IndexOf("/// <summary>", StringComparison.Ordinal)..].Trim(),
             await File.ReadAllTextAsync(Path.Combine(Tool.Root, Document), stop),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 }

@@ -6,7 +6,9 @@ using Swarm.Specs;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs the first example in the README of each package, and the other examples that need no cluster.</summary>
-public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster shop) : IClassFixture<PackageReadmeTests.ShopCluster>, IDisposable
+public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster shop)
+    : IClassFixture<PackageReadmeTests.ShopCluster>,
+        IDisposable
 {
     // Package → a pattern for the output of its first example.
     private static readonly Dictionary<string, string> Outputs = new(StringComparer.Ordinal)
@@ -37,8 +39,14 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
 
     private readonly string _home = Directory.CreateTempSubdirectory("readme-").FullName;
 
-    public static TheoryData<string> Packages => [.. Directory.EnumerateFiles(Path.Combine(Tool.Root, "src"), "*.csproj", SearchOption.AllDirectories)
-        .Select(static project => Path.GetFileNameWithoutExtension(project)).Except(NotHere).Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Packages =>
+        [
+            .. Directory
+                .EnumerateFiles(Path.Combine(Tool.Root, "src"), "*.csproj", SearchOption.AllDirectories)
+                .Select(static project => Path.GetFileNameWithoutExtension(project))
+                .Except(NotHere)
+                .Order(StringComparer.Ordinal),
+        ];
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
@@ -51,7 +59,10 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         (string From, string To)[] replacements = await ReplacementsAsync(example);
 
         string printed = await DocumentedCode.RunAsync(
-            readme, example, [.. replacements.Where(r => r.From.Length > 0 && example.Contains(r.From, StringComparison.Ordinal))]);
+            readme,
+            example,
+            [.. replacements.Where(r => r.From.Length > 0 && example.Contains(r.From, StringComparison.Ordinal))]
+        );
 
         Assert.Matches(Outputs[package], printed);
     }
@@ -71,44 +82,51 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         Assert.NotEmpty(Directory.GetFiles(certificates));
     }
 
-    private static string WaitFor(string output) => $$"""
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
-        while (!System.Text.RegularExpressions.Regex.IsMatch(Console.Output, @"{{output}}"))
-        {
-            await timer.WaitForNextTickAsync(limit.Token);
-        }
-        """;
+    private static string WaitFor(string output) =>
+        $$"""
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+            using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
+            while (!System.Text.RegularExpressions.Regex.IsMatch(Console.Output, @"{{output}}"))
+            {
+                await timer.WaitForNextTickAsync(limit.Token);
+            }
+            """;
 
     private static async Task<string> IdAsync(string flag) => (await Tool.RunProgramAsync("id", null, flag)).Succeeded().Output.Trim();
 
     // The examples get the paths and the cluster of this test. Programs that run until someone stops them end after their start.
     private async Task<(string From, string To)[]> ReplacementsAsync(string example) =>
-    [
-        ("/var/lib/", _home + "/"),
-        ("/dev/shm/", _home + "/"),
-        ("user: 65534", $"user: {await IdAsync("-u")}"),
-        ("group: 65534", $"group: {await IdAsync("-g")}"),
-        ("/var/run/swarmd.sock", shop.Cluster.Socket),
-        ("10.0.0.1:4242", shop.Cluster.Address),
-        ("SWMTKN-1-...", shop.Cluster.WorkerToken),
-        (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
-        (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
-        ("node.IsClusterOptional = true", $"(node.IsClusterOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
-        ("Console.ReadLine();", WaitFor("I am ")),
-        ("await builder.Build().RunAsync();", $$"""
-            using IHost host = builder.Build();
-            await host.StartAsync();
-            {{WaitFor(@"(.+\n){2}")}}
-            await host.StopAsync();
-            """),
-        (RunWebApplication().Match(example).Value, $"""
-            app.Urls.Add("http://unix:{_home}/web.sock");
-            await app.StartAsync();
-            Console.WriteLine("listens");
-            await app.StopAsync();
-            """),
-    ];
+        [
+            ("/var/lib/", _home + "/"),
+            ("/dev/shm/", _home + "/"),
+            ("user: 65534", $"user: {await IdAsync("-u")}"),
+            ("group: 65534", $"group: {await IdAsync("-g")}"),
+            ("/var/run/swarmd.sock", shop.Cluster.Socket),
+            ("10.0.0.1:4242", shop.Cluster.Address),
+            ("SWMTKN-1-...", shop.Cluster.WorkerToken),
+            (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
+            (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
+            ("node.IsClusterOptional = true", $"(node.IsClusterOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
+            ("Console.ReadLine();", WaitFor("I am ")),
+            (
+                "await builder.Build().RunAsync();",
+                $$"""
+                using IHost host = builder.Build();
+                await host.StartAsync();
+                {{WaitFor(@"(.+\n){2}")}}
+                await host.StopAsync();
+                """
+            ),
+            (
+                RunWebApplication().Match(example).Value,
+                $"""
+                app.Urls.Add("http://unix:{_home}/web.sock");
+                await app.StartAsync();
+                Console.WriteLine("listens");
+                await app.StopAsync();
+                """
+            ),
+        ];
 
     [GeneratedRegex(@"""\w+\.swarm""")]
     private static partial Regex ClientFileName();
@@ -130,7 +148,8 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
             (await swarm.Clients.CreateAsync("readme")).Save(ClientFile);
             await swarm.Services.CreateAsync(ServiceBuilder.Replicated("hello").Work("hello"));
             await swarm.Services.CreateAsync(
-                ServiceBuilder.Replicated("shop").Process(static process => process.Command(Tool.Replica).RunningWhenListening()));
+                ServiceBuilder.Replicated("shop").Process(static process => process.Command(Tool.Replica).RunningWhenListening())
+            );
             await swarm.Services.WaitAsync("shop", new ServiceWaitOptions { Timeout = TestLimits.Hang });
         }
 

@@ -43,33 +43,41 @@ internal sealed class Prometheus : IAsyncDisposable
                 static_configs:
                   - targets: [{string.Join(", ", targets.Select(static m => $"'{m}'"))}]
             """,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         return new Prometheus(
             NodeProcess.StartProgram(
                 Find("prometheus"),
                 [],
                 $"--config.file={configuration}",
                 $"--storage.tsdb.path={Path.Combine(directory, "prometheus")}",
-                $"--web.listen-address={address}"),
-            address);
+                $"--web.listen-address={address}"
+            ),
+            address
+        );
     }
 
     /// <summary>Gets whether a query returns data. A value that is not a number is no data: Grafana shows nothing.</summary>
     public async Task<bool> HasDataAsync(string query) =>
         await GetAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}") is { } data
-            && data.GetProperty("result").EnumerateArray().Any(static series => series.GetProperty("value")[1].GetString() != "NaN");
+        && data.GetProperty("result").EnumerateArray().Any(static series => series.GetProperty("value")[1].GetString() != "NaN");
 
     /// <summary>Gets the firing alerts, each with its name and its text.</summary>
-    public async Task<IReadOnlyList<(string Name, string Text)>> ReadAlertsAsync() => await GetAsync("/api/v1/alerts") is { } data
-        ?
-        [
-            .. data.GetProperty("alerts").EnumerateArray()
-                .Where(static alert => alert.GetProperty("state").GetString() == "firing")
-                .Select(static alert => (
-                    alert.GetProperty("labels").GetProperty("alertname").GetString()!,
-                    alert.GetProperty("annotations").GetProperty("summary").GetString()!)),
-        ]
-        : [];
+    public async Task<IReadOnlyList<(string Name, string Text)>> ReadAlertsAsync() =>
+        await GetAsync("/api/v1/alerts") is { } data
+            ?
+            [
+                .. data.GetProperty("alerts")
+                    .EnumerateArray()
+                    .Where(static alert => alert.GetProperty("state").GetString() == "firing")
+                    .Select(static alert =>
+                        (
+                            alert.GetProperty("labels").GetProperty("alertname").GetString()!,
+                            alert.GetProperty("annotations").GetProperty("summary").GetString()!
+                        )
+                    ),
+            ]
+            : [];
 
     public ValueTask DisposeAsync()
     {

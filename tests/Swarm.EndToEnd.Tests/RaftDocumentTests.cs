@@ -14,7 +14,11 @@ public sealed class RaftDocumentTests
     {
         string home = Directory.CreateTempSubdirectory("raft-doc-").FullName;
         string printed = await DocumentedCode.RunAsync(
-            Hosting, "AddStateMachine<Votes>", ("/var/lib/votes", home), ("10.0.0.1:7001", $"127.0.0.1:{TestPorts.Take()}"));
+            Hosting,
+            "AddStateMachine<Votes>",
+            ("/var/lib/votes", home),
+            ("10.0.0.1:7001", $"127.0.0.1:{TestPorts.Take()}")
+        );
         Directory.Delete(home, recursive: true);
 
         Assert.Equal("1 vote", printed.Trim());
@@ -34,13 +38,15 @@ public sealed class RaftDocumentTests
     }
 
     [Fact]
-    public async Task RaftNode_OnADisk_AnswersAndReads() => Assert.Equal(
-        "result 42, total 42", (await DocumentedCode.RunAsync(Document, "machine.Total")).Trim());
+    public async Task RaftNode_OnADisk_AnswersAndReads() =>
+        Assert.Equal("result 42, total 42", (await DocumentedCode.RunAsync(Document, "machine.Total")).Trim());
 
     [Fact]
-    public async Task RawNode_DrivenByHand_CommitsOnAllThree() => Assert.Equal(
-        ["member 1: set x 1", "member 2: set x 1", "member 3: set x 1"],
-        (await DocumentedCode.RunAsync(Document, "void Turn(")).Trim().Split('\n').Order());
+    public async Task RawNode_DrivenByHand_CommitsOnAllThree() =>
+        Assert.Equal(
+            ["member 1: set x 1", "member 2: set x 1", "member 3: set x 1"],
+            (await DocumentedCode.RunAsync(Document, "void Turn(")).Trim().Split('\n').Order()
+        );
 
     [Fact]
     public async Task Members_AreAddedAndRemoved_AndANewOneLeads()
@@ -56,7 +62,10 @@ public sealed class RaftDocumentTests
 
         AppDomain.CurrentDomain.SetData(Running, group[2]);
         await DocumentedCode.RunAsync(
-            Document, "new ConfChangeV2(", ("node = null!", $"node = (Swarm.Raft.RaftNode)AppDomain.CurrentDomain.GetData(\"{Running}\")!"));
+            Document,
+            "new ConfChangeV2(",
+            ("node = null!", $"node = (Swarm.Raft.RaftNode)AppDomain.CurrentDomain.GetData(\"{Running}\")!")
+        );
 
         await Eventually.TrueAsync("the change is complete", () => Task.FromResult(group[5].Members.Equals(new ConfState([2, 3, 4, 5]))));
         await Eventually.TrueAsync("member 5 leads", () =>
@@ -68,10 +77,10 @@ public sealed class RaftDocumentTests
     }
 
     [Fact]
-    public async Task KeyOfTheLog_IsReplacedWhileTheMemberRuns() => Assert.Equal(
-        "key in use: 2", (await DocumentedCode.RunAsync(Document, "storage.RotateSoon()")).Trim());
+    public async Task KeyOfTheLog_IsReplacedWhileTheMemberRuns() =>
+        Assert.Equal("key in use: 2", (await DocumentedCode.RunAsync(Document, "storage.RotateSoon()")).Trim());
 
     [Fact]
-    public async Task SimulatedDisk_LosesPowerAndFillsUp_KeepsWhatWasPromised() => Assert.Equal(
-        "the first entry is promised\nthe disk is full", (await DocumentedCode.RunAsync(Document, "CutPower")).Trim());
+    public async Task SimulatedDisk_LosesPowerAndFillsUp_KeepsWhatWasPromised() =>
+        Assert.Equal("the first entry is promised\nthe disk is full", (await DocumentedCode.RunAsync(Document, "CutPower")).Trim());
 }

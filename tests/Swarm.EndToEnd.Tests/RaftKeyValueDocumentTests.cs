@@ -11,9 +11,13 @@ public sealed partial class RaftKeyValueDocumentTests
     [Fact]
     public async Task Walk_GoesThroughTheDeathOfALeader()
     {
-        string walk = Assert.Single(Lines, l => l.EndsWith("walk.sh", StringComparison.Ordinal) && !l.Contains(' ', StringComparison.Ordinal));
+        string walk = Assert.Single(Lines, l =>
+            l.EndsWith("walk.sh", StringComparison.Ordinal) && !l.Contains(' ', StringComparison.Ordinal)
+        );
 
-        ToolResult done = (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{TestCluster.FirstOfFreePorts(6)}")).Succeeded();
+        ToolResult done = (
+            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{TestCluster.FirstOfFreePorts(6)}")
+        ).Succeeded();
 
         Assert.Contains("returns the colour red", done.Output, StringComparison.Ordinal);
         Assert.Contains("is the leader, the colour is green", done.Output, StringComparison.Ordinal);
@@ -28,8 +32,11 @@ public sealed partial class RaftKeyValueDocumentTests
     {
         string home = Directory.CreateTempSubdirectory("raft-kv-doc-").FullName;
         var ports = new Dictionary<string, int>();
-        string Localised(string line) => Port().Replace(line.Replace(" kv/", $" {home}/", StringComparison.Ordinal), m =>
-            $":{(ports.TryGetValue(m.Value, out int port) ? port : ports[m.Value] = TestCluster.FreePort())}");
+        string Localised(string line) =>
+            Port()
+                .Replace(line.Replace(" kv/", $" {home}/", StringComparison.Ordinal), m =>
+                    $":{(ports.TryGetValue(m.Value, out int port) ? port : ports[m.Value] = TestCluster.FreePort())}"
+                );
         var members = new List<NodeProcess>();
         int asked = 0;
         try
@@ -44,8 +51,13 @@ public sealed partial class RaftKeyValueDocumentTests
                     ToolResult? last = null;
                     await Eventually.TrueAsync(
                         $"{command} answers '{answer}'",
-                        async () => (last = await Tool.RunProgramAsync("bash", null, "-c", command)).Output.Contains(answer, StringComparison.Ordinal),
-                        state: () => Task.FromResult($"{last}\n{string.Join("\n--\n", members.Select(m => m.Output))}"));
+                        async () =>
+                            (last = await Tool.RunProgramAsync("bash", null, "-c", command)).Output.Contains(
+                                answer,
+                                StringComparison.Ordinal
+                            ),
+                        state: () => Task.FromResult($"{last}\n{string.Join("\n--\n", members.Select(m => m.Output))}")
+                    );
                 }
                 else
                 {
@@ -57,7 +69,8 @@ public sealed partial class RaftKeyValueDocumentTests
                     await Eventually.TrueAsync(
                         $"{args[^1]} answers",
                         async () => (await Tool.RunProgramAsync("curl", null, "-s", $"http://{args[^1]}/status")).ExitCode == 0,
-                        state: () => Task.FromResult(members[^1].Output));
+                        state: () => Task.FromResult(members[^1].Output)
+                    );
                 }
             }
 

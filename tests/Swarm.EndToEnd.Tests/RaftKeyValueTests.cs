@@ -16,7 +16,10 @@ public sealed partial class RaftKeyValueTests
         group.Start(1, 1);
         await group.LeaderAsync([1]);
         using var http = new HttpClient { Timeout = TestLimits.Hang };
-        using var request = new HttpRequestMessage(HttpMethod.Put, $"http://{group.HttpAddress(1)}/kv/key") { Content = new StringContent("x") };
+        using var request = new HttpRequestMessage(HttpMethod.Put, $"http://{group.HttpAddress(1)}/kv/key")
+        {
+            Content = new StringContent("x"),
+        };
         request.Headers.Host = "other.example";
 
         using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
@@ -34,22 +37,29 @@ public sealed partial class RaftKeyValueTests
         using var enough = new CancellationTokenSource();
 
         // Four writers continue while a member is killed. After a failed write, a writer uses the next member.
-        Task[] writers = [.. Enumerable.Range(0, 4).Select(writer => Task.Run(async () =>
-        {
-            int asked = killed;
-            for (int i = 0; !enough.IsCancellationRequested; i++)
-            {
-                (string key, string value) = ($"{writer}-{i}", $"value {i} of {writer}");
-                if (await group.TryPutAsync(asked, key, value))
-                {
-                    acknowledged[key] = value;
-                }
-                else
-                {
-                    asked = (asked % 3) + 1;
-                }
-            }
-        }))];
+        Task[] writers =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(writer =>
+                    Task.Run(async () =>
+                    {
+                        int asked = killed;
+                        for (int i = 0; !enough.IsCancellationRequested; i++)
+                        {
+                            (string key, string value) = ($"{writer}-{i}", $"value {i} of {writer}");
+                            if (await group.TryPutAsync(asked, key, value))
+                            {
+                                acknowledged[key] = value;
+                            }
+                            else
+                            {
+                                asked = (asked % 3) + 1;
+                            }
+                        }
+                    })
+                ),
+        ];
         await Eventually.TrueAsync("100 writes are acknowledged", () => Task.FromResult(acknowledged.Count >= 100));
         ulong applied = ulong.Parse(await group.FieldAsync(killed, "applied"), CultureInfo.InvariantCulture);
         await group[killed].KillAsync();
@@ -71,7 +81,10 @@ public sealed partial class RaftKeyValueTests
         }
 
         // This snapshot is newer than the last entry of the killed member. So the member received it from the leader.
-        ulong[] snapshots = [.. Restored().Matches(group[killed].Output).Select(m => ulong.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture))];
+        ulong[] snapshots =
+        [
+            .. Restored().Matches(group[killed].Output).Select(m => ulong.Parse(m.Groups[1].Value, CultureInfo.InvariantCulture)),
+        ];
         Assert.Contains(snapshots, index => index > applied + 50);
     }
 
@@ -143,11 +156,16 @@ public sealed partial class RaftKeyValueTests
 
         group.Start(4, 4, "--join");
         int follower = (leader % 3) + 1;
-        Assert.Equal((HttpStatusCode.Created, "added\n"), await group.SendAsync(HttpMethod.Put, follower, "members/4", group.RaftAddress(4)));
+        Assert.Equal(
+            (HttpStatusCode.Created, "added\n"),
+            await group.SendAsync(HttpMethod.Put, follower, "members/4", group.RaftAddress(4))
+        );
         await group.IsAsync(4, "keys", "120");
         Assert.Equal("value 7", await group.GetAsync(4, "key-7"));
         Assert.Equal(
-            HttpStatusCode.Conflict, (await group.SendUntilAvailableAsync(HttpMethod.Put, leader, "members/4", group.RaftAddress(4))).Status);
+            HttpStatusCode.Conflict,
+            (await group.SendUntilAvailableAsync(HttpMethod.Put, leader, "members/4", group.RaftAddress(4))).Status
+        );
 
         // The leader first transfers its leadership. The new leader can then remove it.
         leader = await group.LeaderAsync([1, 2, 3, 4]);
@@ -156,8 +174,9 @@ public sealed partial class RaftKeyValueTests
         Assert.Contains("transfers the leadership", line, StringComparison.Ordinal);
         int[] others = [.. ((int[])[1, 2, 3, 4]).Where(i => i != leader)];
         int next = await group.LeaderAsync(others);
-        await Eventually.TrueAsync(
-            "the old leader is removed", async () => (await group.SendAsync(HttpMethod.Delete, next, $"members/{leader}")).Status == HttpStatusCode.OK);
+        await Eventually.TrueAsync("the old leader is removed", async () =>
+            (await group.SendAsync(HttpMethod.Delete, next, $"members/{leader}")).Status == HttpStatusCode.OK
+        );
         await group.IsAsync(others[^1], "members", string.Join(' ', others.Select(i => $"{i}={group.RaftAddress(i)}")));
         await group.PutAsync(next, "more", "work");
         Assert.Equal("work", await group.GetAsync(others[^1], "more"));
@@ -173,17 +192,25 @@ public sealed partial class RaftKeyValueTests
         (KeyValueGroup group, int leader) = await KeyValueGroup.OfThreeAsync();
         await using KeyValueGroup owned = group;
 
-        foreach ((HttpMethod method, string path, string? body, HttpStatusCode status, string words) in
-            ((HttpMethod, string, string?, HttpStatusCode, string)[])[
-                (HttpMethod.Put, "kv/", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
-                (HttpMethod.Put, $"kv/{new string('k', 513)}", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
-                (HttpMethod.Put, "kv/large", new string('v', (1024 * 1024) + 1), HttpStatusCode.RequestEntityTooLarge, "1048576 bytes"),
-                (HttpMethod.Get, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
-                (HttpMethod.Delete, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
-                (HttpMethod.Put, "members/x", "127.0.0.1:1", HttpStatusCode.BadRequest, "not 'x'"),
-                (HttpMethod.Put, "members/9", "nowhere", HttpStatusCode.BadRequest, "not 'nowhere'"),
-                (HttpMethod.Delete, "members/9", null, HttpStatusCode.NotFound, "no member 9"),
-            ])
+        foreach (
+            (HttpMethod method, string path, string? body, HttpStatusCode status, string words) in ((
+                HttpMethod,
+                string,
+                string?,
+                HttpStatusCode,
+                string
+            )[])
+                [
+                    (HttpMethod.Put, "kv/", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
+                    (HttpMethod.Put, $"kv/{new string('k', 513)}", "x", HttpStatusCode.BadRequest, "1 to 512 characters"),
+                    (HttpMethod.Put, "kv/large", new string('v', (1024 * 1024) + 1), HttpStatusCode.RequestEntityTooLarge, "1048576 bytes"),
+                    (HttpMethod.Get, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
+                    (HttpMethod.Delete, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
+                    (HttpMethod.Put, "members/x", "127.0.0.1:1", HttpStatusCode.BadRequest, "not 'x'"),
+                    (HttpMethod.Put, "members/9", "nowhere", HttpStatusCode.BadRequest, "not 'nowhere'"),
+                    (HttpMethod.Delete, "members/9", null, HttpStatusCode.NotFound, "no member 9"),
+                ]
+        )
         {
             (HttpStatusCode Status, string Body) answer = await group.SendUntilAvailableAsync(method, leader, path, body);
             Assert.Equal(status, answer.Status);
@@ -227,16 +254,61 @@ public sealed partial class RaftKeyValueTests
         await using KeyValueGroup owned = group;
         string free = $"127.0.0.1:{TestCluster.FreePort()}";
 
-        ToolResult inUse = await Tool.RunAsync("RaftKeyValue", null, "--id", "1", "--peers", $"1={free}", "--data", group.Data(1), "--http", free);
+        ToolResult inUse = await Tool.RunAsync(
+            "RaftKeyValue",
+            null,
+            "--id",
+            "1",
+            "--peers",
+            $"1={free}",
+            "--data",
+            group.Data(1),
+            "--http",
+            free
+        );
         await group[2].StopAsync();
-        ToolResult others = await Tool.RunAsync("RaftKeyValue", null, "--id", "1", "--peers", $"1={free}", "--data", group.Data(2), "--http", free);
+        ToolResult others = await Tool.RunAsync(
+            "RaftKeyValue",
+            null,
+            "--id",
+            "1",
+            "--peers",
+            $"1={free}",
+            "--data",
+            group.Data(2),
+            "--http",
+            free
+        );
         ToolResult taken = await Tool.RunAsync(
-            "RaftKeyValue", null, "--id", "2", "--peers", group.Peers(3), "--data", group.Data(2), "--http", group.HttpAddress(1));
+            "RaftKeyValue",
+            null,
+            "--id",
+            "2",
+            "--peers",
+            group.Peers(3),
+            "--data",
+            group.Data(2),
+            "--http",
+            group.HttpAddress(1)
+        );
         Directory.Delete(group.Data(2), recursive: true);
-        ToolResult lost = await Tool.RunAsync("RaftKeyValue", null, "--id", "2", "--peers", group.Peers(3), "--data", group.Data(2), "--http", free);
+        ToolResult lost = await Tool.RunAsync(
+            "RaftKeyValue",
+            null,
+            "--id",
+            "2",
+            "--peers",
+            group.Peers(3),
+            "--data",
+            group.Data(2),
+            "--http",
+            free
+        );
 
-        foreach ((ToolResult done, string words) in ((ToolResult, string)[])
-            [(inUse, "cannot lock"), (others, "not of"), (taken, "in use"), (lost, "contains no log")])
+        foreach (
+            (ToolResult done, string words) in ((ToolResult, string)[])
+                [(inUse, "cannot lock"), (others, "not of"), (taken, "in use"), (lost, "contains no log")]
+        )
         {
             Assert.Equal(1, done.ExitCode);
             Assert.Contains(words, Assert.Single(done.Error.TrimEnd('\n').Split('\n')), StringComparison.Ordinal);

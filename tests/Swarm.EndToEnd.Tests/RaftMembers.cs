@@ -20,16 +20,35 @@ internal sealed class RaftMembers : IAsyncDisposable
         foreach (ulong id in (ulong[])[.. first, .. added])
         {
             RaftDisk disk = RaftDisk.Open(
-                RaftDiskOptions.Embedded("raft"), new LogIdentity("members", id), out RaftRecovery found, files: new SimulatedDisk(id));
+                RaftDiskOptions.Embedded("raft"),
+                new LogIdentity("members", id),
+                out RaftRecovery found,
+                files: new SimulatedDisk(id)
+            );
             RaftInitialState initial = found.State;
             if (first.Contains(id))
             {
                 initial = RaftInitialState.Bootstrap([.. first.Select(static m => new ConfChange(ConfChangeType.AddNode, m))]);
-                disk.Append(new Ready { Entries = initial.Entries, HardState = initial.HardState, MustSync = true });
+                disk.Append(
+                    new Ready
+                    {
+                        Entries = initial.Entries,
+                        HardState = initial.HardState,
+                        MustSync = true,
+                    }
+                );
             }
 
             RaftWorkQueues queues = RaftWorkQueues.OfThreads(id);
-            var options = new RaftNodeOptions { Core = new RaftOptions { Id = id, Seed = id, ElectionTicks = 100 } };
+            var options = new RaftNodeOptions
+            {
+                Core = new RaftOptions
+                {
+                    Id = id,
+                    Seed = id,
+                    ElectionTicks = 100,
+                },
+            };
             var storage = new RaftDiskStorage(disk, queues.Snapshots, queues.Writing);
             _members.Add(id, (new RaftNode(options, initial, storage, new Nothing(), new Network(this), workQueues: queues), disk));
         }
@@ -75,12 +94,8 @@ internal sealed class RaftMembers : IAsyncDisposable
     {
         protected override byte[] Apply(ReadOnlySpan<byte> command) => [];
 
-        protected override void WriteSnapshot(Stream output)
-        {
-        }
+        protected override void WriteSnapshot(Stream output) { }
 
-        protected override void ReadSnapshot(Stream input)
-        {
-        }
+        protected override void ReadSnapshot(Stream input) { }
     }
 }

@@ -11,7 +11,10 @@ public sealed class ReadmeStepsTests
 
         ToolResult done = (await shell.RunAsync(DocumentedShell.QuickStart())).Succeeded();
 
-        string[] tasks = [.. done.Lines.Where(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal))];
+        string[] tasks =
+        [
+            .. done.Lines.Where(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal)),
+        ];
         Assert.Equal(5, tasks.Length);
         Assert.All(["node-1", "node-2"], node => Assert.Contains(tasks, l => l.Contains(node, StringComparison.Ordinal)));
         Assert.Contains("demo: 5/5 running", done.Output, StringComparison.Ordinal);

@@ -23,9 +23,11 @@ internal sealed class RealCluster : IAsyncDisposable
     public TestCluster Nodes => _nodes!;
 
     /// <summary>Gets the running processes of tasks: task id → node.</summary>
-    public SortedDictionary<string, string> Running => new(
-        TaskProcess.AllUnder(Directory).ToDictionary(p => p.TaskId, p => p.TaskDirectory[(Directory.Length + 1)..].Split('/')[0]),
-        StringComparer.Ordinal);
+    public SortedDictionary<string, string> Running =>
+        new(
+            TaskProcess.AllUnder(Directory).ToDictionary(p => p.TaskId, p => p.TaskDirectory[(Directory.Length + 1)..].Split('/')[0]),
+            StringComparer.Ordinal
+        );
 
     public static async Task<RealCluster> StartAsync(int workers)
     {
@@ -85,7 +87,8 @@ internal sealed class RealCluster : IAsyncDisposable
                 real = Running;
                 return Task.FromResult(condition(real) && Believed().SetEquals(real.Keys));
             },
-            state: () => Task.FromResult(string.Join('\n', real.Select(t => $"{t.Key} {t.Value}"))));
+            state: () => Task.FromResult(string.Join('\n', real.Select(t => $"{t.Key} {t.Value}")))
+        );
         return real;
     }
 
@@ -107,16 +110,20 @@ internal sealed class RealCluster : IAsyncDisposable
     private HashSet<string> Believed()
     {
         StoreView state = Nodes.State;
-        return [.. state.All<ClusterTask>()
-            .Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running).Select(t => t.Id)];
+        return
+        [
+            .. state
+                .All<ClusterTask>()
+                .Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)
+                .Select(t => t.Id),
+        ];
     }
 
     private ProcessExecutor[] MakeExecutor(string node)
     {
-        var executor = new ProcessExecutor(new ProcessExecutorOptions
-        {
-            StateDirectory = Path.Combine(Directory, node), DefaultUser = Environment.UserName,
-        });
+        var executor = new ProcessExecutor(
+            new ProcessExecutorOptions { StateDirectory = Path.Combine(Directory, node), DefaultUser = Environment.UserName }
+        );
         _executors.Add(executor);
         return [executor];
     }

@@ -23,8 +23,9 @@ public sealed class RealExecutorTests
             await cluster.Nodes.AddWorkerAsync();
         }
 
-        await cluster.Nodes.WaitUntilAsync(
-            "eleven nodes are READY", s => s.All<Node>().Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 11);
+        await cluster.Nodes.WaitUntilAsync("eleven nodes are READY", s =>
+            s.All<Node>().Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 11
+        );
         Assert.Equal(before, cluster.Running);
 
         await cluster.ScaleAsync(service, 60);
@@ -47,7 +48,9 @@ public sealed class RealExecutorTests
         Assert.Contains("node-1", both.Values);
 
         await cluster.SetAvailabilityAsync("node-1", Availability.Drain);
-        await cluster.WaitUntilAsync("six tasks run, none on the manager", running => running.Count == 6 && !running.ContainsValue("node-1"));
+        await cluster.WaitUntilAsync("six tasks run, none on the manager", running =>
+            running.Count == 6 && !running.ContainsValue("node-1")
+        );
         Assert.Equal(2, cluster.Nodes.State.TasksByService(workers.Id).Count());
     }
 
@@ -67,13 +70,13 @@ public sealed class RealExecutorTests
         Assert.All(before, t => Assert.Equal(t.Value, scaled[t.Key]));
 
         await cluster.SetAvailabilityAsync("node-2", Availability.Drain);
-        SortedDictionary<string, string> drained = await cluster.WaitUntilAsync(
-            "twelve tasks run, none on node-2", running => running.Count == 12 && !running.ContainsValue("node-2"));
+        SortedDictionary<string, string> drained = await cluster.WaitUntilAsync("twelve tasks run, none on node-2", running =>
+            running.Count == 12 && !running.ContainsValue("node-2")
+        );
         Assert.All(scaled.Where(t => t.Value != "node-2"), t => Assert.Equal(t.Value, drained[t.Key]));
 
         await cluster.SetAvailabilityAsync("node-2", Availability.Active);
-        await cluster.Nodes.WaitUntilAsync(
-            "node-2 is active", s => s.All<Node>().All(n => n.Spec.Availability == Availability.Active));
+        await cluster.Nodes.WaitUntilAsync("node-2 is active", s => s.All<Node>().All(n => n.Spec.Availability == Availability.Active));
         Assert.Equal(drained, cluster.Running);
     }
 
@@ -99,7 +102,9 @@ public sealed class RealExecutorTests
         await cluster.Nodes.StartAsync(third);
         await OnAsync("node-1", "node-2", "node-3");
 
-        Task OnAsync(params string[] nodes) => cluster.WaitUntilAsync(
-            $"one task runs on each of {string.Join(' ', nodes)}", running => running.Values.Order().SequenceEqual(nodes));
+        Task OnAsync(params string[] nodes) =>
+            cluster.WaitUntilAsync($"one task runs on each of {string.Join(' ', nodes)}", running =>
+                running.Values.Order().SequenceEqual(nodes)
+            );
     }
 }

@@ -20,7 +20,11 @@ internal static class ServerCertificates
         var names = new SubjectAlternativeNameBuilder();
         names.AddIpAddress(IPAddress.Loopback);
         using X509Certificate2 server = Create(
-            "CN=server", intermediate, names.Build(), new X509EnhancedKeyUsageExtension(new OidCollection { new Oid(ServerUsage) }, false));
+            "CN=server",
+            intermediate,
+            names.Build(),
+            new X509EnhancedKeyUsageExtension(new OidCollection { new Oid(ServerUsage) }, false)
+        );
         using ECDsa key = server.GetECDsaPrivateKey()!;
         File.WriteAllText(Path.Combine(directory, "cert.pem"), $"{server.ExportCertificatePem()}\n{intermediate.ExportCertificatePem()}\n");
         File.WriteAllText(Path.Combine(directory, "key.pem"), key.ExportPkcs8PrivateKeyPem());

@@ -22,7 +22,11 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
         (await swarm.Clients.CreateAsync("discovery", cancellationToken: TestContext.Current.CancellationToken)).Save(file);
 
         string printed = await DocumentedCode.RunAsync(
-            Document, "RunningWhenListening()", ("admin.swarm", file), ("/opt/web/Web", Tool.Replica));
+            Document,
+            "RunningWhenListening()",
+            ("admin.swarm", file),
+            ("/opt/web/Web", Tool.Replica)
+        );
         Assert.Equal("3 tasks are running", printed.Trim());
 
         printed = await DocumentedCode.RunAsync(Document, "ConfigureHttpClientDefaults", ("app.swarm", file));
@@ -35,7 +39,9 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
             Document,
             "LoadFromSwarm(",
             ("app.swarm", file),
-            ("await app.RunAsync(\"http://0.0.0.0:8080\");", $$"""
+            (
+                "await app.RunAsync(\"http://0.0.0.0:8080\");",
+                $$"""
                 app.Urls.Add("http://127.0.0.1:{{TestCluster.FreePort()}}");
                 await app.StartAsync();
                 using var http = new HttpClient();
@@ -43,12 +49,15 @@ public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : ID
                 request.Headers.Host = "shop.example";
                 Console.WriteLine(await (await http.SendAsync(request)).Content.ReadAsStringAsync());
                 await app.StopAsync();
-                """));
+                """
+            )
+        );
         Assert.StartsWith("service web\n", printed, StringComparison.Ordinal);
 
         (await _cluster.CtlAsync("service", "rm", "web")).Succeeded();
-        await _cluster.WaitUntilAsync("no task of web exists", async () => !(await _cluster.CtlAsync("task", "ls", "--all")).Rows.Any(
-            static r => r[1].StartsWith("web.", StringComparison.Ordinal)));
+        await _cluster.WaitUntilAsync("no task of web exists", async () =>
+            !(await _cluster.CtlAsync("task", "ls", "--all")).Rows.Any(static r => r[1].StartsWith("web.", StringComparison.Ordinal))
+        );
         (await _cluster.CtlAsync("client", "revoke", "discovery")).Succeeded();
     }
 }

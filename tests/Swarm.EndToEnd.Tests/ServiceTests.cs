@@ -18,7 +18,11 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
         await CreateScriptAsync(
             "reader",
             "cat $SWARM_SECRETS_DIR/password $SWARM_CONFIGS_DIR/greeting; echo in=$SWARM_SECRETS_DIR; stat -c mode=%a $SWARM_SECRETS_DIR/password; exec sleep 100000",
-            "--secret", "password", "--config", "greeting");
+            "--secret",
+            "password",
+            "--config",
+            "greeting"
+        );
         ToolResult log = await UntilLoggedAsync("reader", "mode=");
 
         string[] lines = [.. log.Lines.Select(l => l[(l.IndexOf('|', StringComparison.Ordinal) + 2)..])];
@@ -26,7 +30,11 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
         Assert.Equal("mode=400", lines[3]);
         string directory = lines[2]["in=".Length..];
         Assert.True(Directory.Exists(directory));
-        Assert.DoesNotContain("sesame", (await _cluster.CtlAsync("secret", "inspect", "password")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "sesame",
+            (await _cluster.CtlAsync("secret", "inspect", "password")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
         (await _cluster.CtlAsync("secret", "rm", "password")).FailedWith("password", "in use", "reader");
 
         (await _cluster.CtlAsync("service", "rm", "reader")).Succeeded();
@@ -50,23 +58,42 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
         await CreateScriptAsync(
             "rolling",
             $"trap 'echo $SWARM_TASK_SLOT stop $COLOUR >>{journal}; exit 0' TERM; echo $SWARM_TASK_SLOT start $COLOUR >>{journal}; sleep 100000 & wait",
-            "--env", "COLOUR=red", "--replicas", "3");
+            "--env",
+            "COLOUR=red",
+            "--replicas",
+            "3"
+        );
         await _cluster.WaitForReplicasAsync("rolling", "3/3");
         await _cluster.WaitUntilAsync("three have started", async () => (await File.ReadAllLinesAsync(journal)).Length == 3);
         List<(string Id, string Name, string Node)> before = await _cluster.RunningAsync("rolling");
 
-        (await _cluster.CtlAsync("service", "update", "rolling", "--env", "COLOUR=blue", "--update-parallelism", "1",
-            "--update-delay", "1s")).Succeeded();    // A process needs some time until it writes its first line.
-        await _cluster.WaitUntilAsync(
-            "the update is COMPLETED",
-            async () => (await _cluster.CtlAsync("service", "inspect", "rolling")).Output.Contains("COMPLETED", StringComparison.Ordinal));
+        (
+            await _cluster.CtlAsync(
+                "service",
+                "update",
+                "rolling",
+                "--env",
+                "COLOUR=blue",
+                "--update-parallelism",
+                "1",
+                "--update-delay",
+                "1s"
+            )
+        ).Succeeded(); // A process needs some time until it writes its first line.
+        await _cluster.WaitUntilAsync("the update is COMPLETED", async () =>
+            (await _cluster.CtlAsync("service", "inspect", "rolling")).Output.Contains("COMPLETED", StringComparison.Ordinal)
+        );
 
         List<(string Id, string Name, string Node)> after = await _cluster.RunningAsync("rolling");
         Assert.Equal(before.Select(t => t.Name).Order(), after.Select(t => t.Name).Order());
         Assert.Empty(before.Select(t => t.Id).Intersect(after.Select(t => t.Id)));
         string[] lines = await File.ReadAllLinesAsync(journal);
-        Assert.All((string[])["1", "2", "3"], slot => Assert.Equal(
-            [$"{slot} start red", $"{slot} stop red", $"{slot} start blue"], lines.Where(l => l.StartsWith(slot, StringComparison.Ordinal))));
+        Assert.All((string[])["1", "2", "3"], slot =>
+            Assert.Equal(
+                [$"{slot} start red", $"{slot} stop red", $"{slot} start blue"],
+                lines.Where(l => l.StartsWith(slot, StringComparison.Ordinal))
+            )
+        );
 
         // The update stops a task only when the previous replacement runs.
         Assert.Equal(["stop", "start", "stop", "start", "stop", "start"], lines[3..].Select(l => l.Split(' ')[1]));
@@ -77,11 +104,21 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
     public async Task Logs_Follow_ShowWhatIsPrintedMeanwhile_AlsoByTasksThatStartLater()
     {
         string gate = Path.Combine(_cluster.Directory, "gate");
-        await CreateScriptAsync("talker",
-            $"echo early $SWARM_TASK_SLOT; until [ -e {gate} ]; do sleep 0.1; done; echo late $SWARM_TASK_SLOT; exec sleep 100000");
+        await CreateScriptAsync(
+            "talker",
+            $"echo early $SWARM_TASK_SLOT; until [ -e {gate} ]; do sleep 0.1; done; echo late $SWARM_TASK_SLOT; exec sleep 100000"
+        );
         await _cluster.WaitForReplicasAsync("talker", "1/1");
         await using NodeProcess logs = NodeProcess.StartProgram(
-            Tool.Path("swarmctl"), [], "--socket", _cluster.Socket, "service", "logs", "--follow", "talker");
+            Tool.Path("swarmctl"),
+            [],
+            "--socket",
+            _cluster.Socket,
+            "service",
+            "logs",
+            "--follow",
+            "talker"
+        );
         await SeenAsync("early 1");
         Assert.DoesNotContain("late", logs.Output, StringComparison.Ordinal);
 
@@ -96,8 +133,10 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
         Assert.Equal(4, logs.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
         (await _cluster.CtlAsync("service", "rm", "talker")).Succeeded();
 
-        Task SeenAsync(string text) => _cluster.WaitUntilAsync(
-            $"the log shows '{text}':\n{logs.Output}", () => Task.FromResult(logs.Output.Contains("| " + text, StringComparison.Ordinal)));
+        Task SeenAsync(string text) =>
+            _cluster.WaitUntilAsync($"the log shows '{text}':\n{logs.Output}", () =>
+                Task.FromResult(logs.Output.Contains("| " + text, StringComparison.Ordinal))
+            );
     }
 
     [Fact]
@@ -119,15 +158,30 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
         (await _cluster.CtlAsync("service", "rm", "changing")).Succeeded();
     }
 
-    private async Task CreateScriptAsync(string name, string script, params string[] more) => (await _cluster.CtlAsync(
-        ["service", "create", "--name", name, "--runtime", "process", "--command", "/bin/sh", "--args=-c", "--args", script, .. more])).Succeeded();
+    private async Task CreateScriptAsync(string name, string script, params string[] more) =>
+        (
+            await _cluster.CtlAsync([
+                "service",
+                "create",
+                "--name",
+                name,
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/sh",
+                "--args=-c",
+                "--args",
+                script,
+                .. more,
+            ])
+        ).Succeeded();
 
     private async Task<ToolResult> UntilLoggedAsync(string service, string text)
     {
         ToolResult? log = null;
-        await _cluster.WaitUntilAsync(
-            $"the log of {service} shows '{text}'",
-            async () => (log = await _cluster.CtlAsync("service", "logs", service)).Output.Contains(text, StringComparison.Ordinal));
+        await _cluster.WaitUntilAsync($"the log of {service} shows '{text}'", async () =>
+            (log = await _cluster.CtlAsync("service", "logs", service)).Output.Contains(text, StringComparison.Ordinal)
+        );
         return log!.Succeeded();
     }
 }

@@ -16,7 +16,10 @@ public sealed class StandaloneFlagsTests
         string directory = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
 
         ToolResult result = await Tool.RunAsync(
-            "swarmd", env: null, [.. options.Split(' '), "--docker-api", $"unix://{Path.Combine(directory, "docker.sock")}"]);
+            "swarmd",
+            env: null,
+            [.. options.Split(' '), "--docker-api", $"unix://{Path.Combine(directory, "docker.sock")}"]
+        );
 
         Directory.Delete(directory, recursive: true);
         Assert.Equal(1, result.ExitCode);

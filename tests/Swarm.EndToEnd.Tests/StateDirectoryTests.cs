@@ -5,8 +5,8 @@ namespace Swarm.EndToEnd.Tests;
 [System.Runtime.Versioning.SupportedOSPlatform("linux")]
 public sealed class StateDirectoryTests
 {
-    private const UnixFileMode PassThrough = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode PassThrough =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     [Fact]
     public async Task StateDirectory_RelativeAndNew_ServesTasksOfOtherUsersToo()
@@ -15,7 +15,17 @@ public sealed class StateDirectoryTests
         File.SetUnixFileMode(cluster.Directory, PassThrough);
         string relative = Path.GetRelativePath(Environment.CurrentDirectory, cluster.StateOf("node-2"));
         await using NodeProcess worker = NodeProcess.Start(
-            "-d", relative, "--hostname", "node-2", "--executor", "process", "--join-addr", cluster.Address, "--join-token", cluster.WorkerToken);
+            "-d",
+            relative,
+            "--hostname",
+            "node-2",
+            "--executor",
+            "process",
+            "--join-addr",
+            cluster.Address,
+            "--join-token",
+            cluster.WorkerToken
+        );
         await cluster.WaitForNodesAsync(2);
 
         string user = Environment.UserName == "root" ? "nobody" : Environment.UserName;
@@ -30,9 +40,22 @@ public sealed class StateDirectoryTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
         string ended = Path.Combine(cluster.Directory, "ended");
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "slow", "--runtime", "process", "--command", "/bin/sh", "--args", "-c",
-            "--args", $"trap 'sleep 4; touch {ended}; exit 0' TERM; while :; do sleep 0.1; done")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "slow",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/sh",
+                "--args",
+                "-c",
+                "--args",
+                $"trap 'sleep 4; touch {ended}; exit 0' TERM; while :; do sleep 0.1; done"
+            )
+        ).Succeeded();
         await cluster.WaitForReplicasAsync("slow", "1/1");
 
         Assert.Equal(0, await cluster.ManagerProcess.StopAsync());
@@ -52,9 +75,22 @@ public sealed class StateDirectoryTests
         await File.WriteAllTextAsync(systemctl, $"#!/bin/sh\necho {machine}\n", TestContext.Current.CancellationToken);
         File.SetUnixFileMode(systemctl, PassThrough);
         await using NodeProcess worker = NodeProcess.StartProgram(
-            Tool.Path("swarmd"), [new("PATH", $"{programs}:{Environment.GetEnvironmentVariable("PATH")}")],
-            "-d", cluster.StateOf("node-2"), "--hostname", "node-2", "--executor", "process", "--process-user", Environment.UserName,
-            "--keep-tasks", "--join-addr", cluster.Address, "--join-token", cluster.WorkerToken);
+            Tool.Path("swarmd"),
+            [new("PATH", $"{programs}:{Environment.GetEnvironmentVariable("PATH")}")],
+            "-d",
+            cluster.StateOf("node-2"),
+            "--hostname",
+            "node-2",
+            "--executor",
+            "process",
+            "--process-user",
+            Environment.UserName,
+            "--keep-tasks",
+            "--join-addr",
+            cluster.Address,
+            "--join-token",
+            cluster.WorkerToken
+        );
         await cluster.WaitForNodesAsync(2);
         (await cluster.CreateSleeperAsync("sleep", 1, "--constraint", "node.hostname==node-2")).Succeeded();
         await cluster.WaitForReplicasAsync("sleep", "1/1");
@@ -71,17 +107,39 @@ public sealed class StateDirectoryTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
         string id = Path.Combine(cluster.Directory, "process-id");
-        (await cluster.CtlAsync(
-            "service", "create", "--name", "old", "--runtime", "process", "--command", "/bin/sh", "--args", "-c",
-            "--args", $"echo $$ > {id}; exec sleep 100000")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "old",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/sh",
+                "--args",
+                "-c",
+                "--args",
+                $"echo $$ > {id}; exec sleep 100000"
+            )
+        ).Succeeded();
         await cluster.WaitForReplicasAsync("old", "1/1");
         await cluster.ManagerProcess.KillAsync();
         string process = $"/proc/{(await File.ReadAllTextAsync(id, TestContext.Current.CancellationToken)).Trim()}";
         Assert.True(Directory.Exists(process));
 
         await using NodeProcess node = NodeProcess.Start(
-            "-d", cluster.StateOf("node-1"), "--listen-control-api", cluster.Socket, "--listen-remote-api", cluster.Address,
-            "--executor", "docker", "--engine-addr", $"unix://{cluster.Directory}/no-engine.sock");
+            "-d",
+            cluster.StateOf("node-1"),
+            "--listen-control-api",
+            cluster.Socket,
+            "--listen-remote-api",
+            cluster.Address,
+            "--executor",
+            "docker",
+            "--engine-addr",
+            $"unix://{cluster.Directory}/no-engine.sock"
+        );
 
         await cluster.WaitUntilAsync("the process has ended", () => Task.FromResult(!Directory.Exists(process)));
         await node.StopAsync();
@@ -102,9 +160,22 @@ public sealed class StateDirectoryTests
 
             string[] before = Directory.GetFileSystemEntries(state, "*", SearchOption.AllDirectories);
             await using NodeProcess node = NodeProcess.Start(
-                "leave", "-d", state, "--executor", "process", "--listen-control-api", "", "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}");
+                "leave",
+                "-d",
+                state,
+                "--executor",
+                "process",
+                "--listen-control-api",
+                "",
+                "--listen-remote-api",
+                $"127.0.0.1:{TestCluster.FreePort()}"
+            );
 
-            Assert.Contains("contains no node of a cluster", Assert.Single((await node.WaitForExitAsync()).Split('\n')), StringComparison.Ordinal);
+            Assert.Contains(
+                "contains no node of a cluster",
+                Assert.Single((await node.WaitForExitAsync()).Split('\n')),
+                StringComparison.Ordinal
+            );
             Assert.Equal(1, node.ExitCode);
             Assert.Equal(before, Directory.GetFileSystemEntries(state, "*", SearchOption.AllDirectories));
         }
@@ -121,8 +192,15 @@ public sealed class StateDirectoryTests
         string state = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
         string[] options =
         [
-            "--no-new-cluster", "-d", state, "--executor", "process", "--listen-control-api", Path.Combine(state, "control.sock"),
-            "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}",
+            "--no-new-cluster",
+            "-d",
+            state,
+            "--executor",
+            "process",
+            "--listen-control-api",
+            Path.Combine(state, "control.sock"),
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
         ];
         try
         {
@@ -135,7 +213,10 @@ public sealed class StateDirectoryTests
             await using (NodeProcess node = NodeProcess.Start(options))
             {
                 await Eventually.TrueAsync(
-                    () => node.Output.Contains("is running as Manager", StringComparison.Ordinal), () => node.Output, "the manager runs");
+                    () => node.Output.Contains("is running as Manager", StringComparison.Ordinal),
+                    () => node.Output,
+                    "the manager runs"
+                );
                 Assert.Equal(0, await node.StopAsync());
             }
 
@@ -170,7 +251,14 @@ public sealed class StateDirectoryTests
         string state = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
         string[] options =
         [
-            "-d", state, "--executor", "process", "--listen-control-api", "", "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}",
+            "-d",
+            state,
+            "--executor",
+            "process",
+            "--listen-control-api",
+            "",
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
         ];
         try
         {
@@ -179,7 +267,10 @@ public sealed class StateDirectoryTests
 
             await using NodeProcess node = NodeProcess.Start(["--unlock-key", key, .. options]);
             await Eventually.TrueAsync(
-                () => node.Output.Contains("is running as Manager", StringComparison.Ordinal), () => node.Output, "the manager runs");
+                () => node.Output.Contains("is running as Manager", StringComparison.Ordinal),
+                () => node.Output,
+                "the manager runs"
+            );
             Assert.Equal(0, await node.StopAsync());
         }
         finally

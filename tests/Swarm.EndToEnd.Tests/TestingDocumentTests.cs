@@ -23,6 +23,6 @@ public sealed class TestingDocumentTests
         Assert.Equal(expected, (await DocumentedCode.RunAsync(Readme, words)).Trim());
 
     [Fact]
-    public async Task Readme_ItsFirstExample_PrintsEachTask() => Assert.Equal(
-        30, (await DocumentedCode.RunAsync(Readme, "replicas: 30")).Trim().Split('\n').Distinct().Count());
+    public async Task Readme_ItsFirstExample_PrintsEachTask() =>
+        Assert.Equal(30, (await DocumentedCode.RunAsync(Readme, "replicas: 30")).Trim().Split('\n').Distinct().Count());
 }

@@ -29,16 +29,27 @@ public sealed class TraceTests
             context.Response.StatusCode = StatusCodes.Status200OK;
         });
         await app.StartAsync(TestContext.Current.CancellationToken);
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            workers: 1, _ => ["--executor", "process", "--process-user", Environment.UserName, "--send-traces", collector + "/proxy/"]);
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 1, _ =>
+            ["--executor", "process", "--process-user", Environment.UserName, "--send-traces", collector + "/proxy/"]
+        );
 
         (await cluster.CreateSleeperAsync("web", 1, "--constraint", "node.hostname==node-2")).Succeeded();
 
         await Eventually.TrueAsync(
             "the task starts in the trace of the call",
-            () => Task.FromResult(FindNames(spans, "docker.swarmkit.v1.Control/CreateService").IsSupersetOf(
-                ["swarm.rpc.call", "swarm.store.command", "swarm.task.schedule", "swarm.task.prepare", "swarm.task.start"])),
-            () => Task.FromResult(string.Join('\n', spans)));
+            () =>
+                Task.FromResult(
+                    FindNames(spans, "docker.swarmkit.v1.Control/CreateService")
+                        .IsSupersetOf([
+                            "swarm.rpc.call",
+                            "swarm.store.command",
+                            "swarm.task.schedule",
+                            "swarm.task.prepare",
+                            "swarm.task.start",
+                        ])
+                ),
+            () => Task.FromResult(string.Join('\n', spans))
+        );
     }
 
     // Returns the names of all spans in the trace of a call.
@@ -52,13 +63,15 @@ public sealed class TraceTests
     private sealed record Span(string TraceId, string Name, string Text)
     {
         // ExportTraceServiceRequest.resource_spans = 1, ResourceSpans.scope_spans = 2, ScopeSpans.spans = 2.
-        public static IEnumerable<Span> ReadAll(byte[] request) => Fields(request, 1)
-            .SelectMany(static resource => Fields(resource, 2))
-            .SelectMany(static scope => Fields(scope, 2))
-            .Select(static span => new Span(
-                Convert.ToHexStringLower(Fields(span, 1).Single()),
-                System.Text.Encoding.UTF8.GetString(Fields(span, 5).Single()),
-                System.Text.Encoding.UTF8.GetString(span)));
+        public static IEnumerable<Span> ReadAll(byte[] request) =>
+            Fields(request, 1)
+                .SelectMany(static resource => Fields(resource, 2))
+                .SelectMany(static scope => Fields(scope, 2))
+                .Select(static span => new Span(
+                    Convert.ToHexStringLower(Fields(span, 1).Single()),
+                    System.Text.Encoding.UTF8.GetString(Fields(span, 5).Single()),
+                    System.Text.Encoding.UTF8.GetString(span)
+                ));
 
         private static List<byte[]> Fields(byte[] message, int number)
         {

@@ -13,14 +13,21 @@ public sealed class VolumesDocumentTests : IDisposable
     {
         await using var plugins = new VolumePluginProcesses(_directory);
         await plugins.StartAsync("node-1", "node-2", "node-3");
-        await using TestCluster cluster = await TestCluster.StartAsync(
-            workers: 2, node => ["--executor", "process", "--process-user", Environment.UserName, .. plugins.ArgumentsFor(node)]);
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 2, node =>
+            ["--executor", "process", "--process-user", Environment.UserName, .. plugins.ArgumentsFor(node)]
+        );
         string file = Path.Combine(_directory, "commands.sh");
         await File.WriteAllTextAsync(
-            file, DocumentedPage.CreateScript("docs/volumes.md", _directory), TestContext.Current.CancellationToken);
+            file,
+            DocumentedPage.CreateScript("docs/volumes.md", _directory),
+            TestContext.Current.CancellationToken
+        );
 
         ToolResult result = await Tool.RunLongProgramAsync(
-            "bash", new Dictionary<string, string> { ["SWARM_SOCKET"] = cluster.Socket }, file);
+            "bash",
+            new Dictionary<string, string> { ["SWARM_SOCKET"] = cluster.Socket },
+            file
+        );
 
         Assert.True(result.ExitCode == 0, $"exit code {result.ExitCode}\n{result.Output}\n{result.Error}");
     }

@@ -11,7 +11,20 @@ public sealed partial class WalkthroughTests
     public async Task Tour_EachStepConverges()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 2);
-        (await cluster.CtlAsync("service", "create", "--name", "web", "--runtime", "process", "--command", Tool.Replica, "--replicas", "5")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--runtime",
+                "process",
+                "--command",
+                Tool.Replica,
+                "--replicas",
+                "5"
+            )
+        ).Succeeded();
         await cluster.WaitForReplicasAsync("web", "5/5");
 
         using var http = new HttpClient { Timeout = TestLimits.Hang };
@@ -32,9 +45,9 @@ public sealed partial class WalkthroughTests
             List<(string Id, string Name, string Node)> running = await cluster.RunningAsync("web");
             return running.Count == 8 && running.All(t => t.Node != "node-3");
         });
-        await cluster.WaitUntilAsync(
-            "the log of web shows the requests",
-            async () => (await cluster.CtlAsync("service", "logs", "web")).Output.Contains("GET /", StringComparison.Ordinal));
+        await cluster.WaitUntilAsync("the log of web shows the requests", async () =>
+            (await cluster.CtlAsync("service", "logs", "web")).Output.Contains("GET /", StringComparison.Ordinal)
+        );
 
         (await cluster.CtlAsync("service", "rm", "web")).Succeeded();
         await cluster.WaitUntilAsync("no task exists", async () => !(await cluster.CtlAsync("task", "ls", "--all")).Rows.Any());
@@ -44,9 +57,9 @@ public sealed partial class WalkthroughTests
     {
         // A node reports the ports of a task shortly after the task starts.
         Match port = Match.Empty;
-        await cluster.WaitUntilAsync(
-            $"task {task} shows its port",
-            async () => (port = PortOfTask().Match((await cluster.CtlAsync("task", "inspect", task)).Succeeded().Output)).Success);
+        await cluster.WaitUntilAsync($"task {task} shows its port", async () =>
+            (port = PortOfTask().Match((await cluster.CtlAsync("task", "inspect", task)).Succeeded().Output)).Success
+        );
         return int.Parse(port.Groups[1].Value, CultureInfo.InvariantCulture);
     }
 

@@ -22,8 +22,10 @@ public sealed class WorkDocumentTests : IDisposable
             words,
             (
                 "node => node.StateDirectory = \"/var/lib/app/node\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"),
-            ("await builder.Build().RunAsync();", RunUntil(expected)));
+                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Listen = \"127.0.0.1:{TestCluster.FreePort()}\"; }}"
+            ),
+            ("await builder.Build().RunAsync();", RunUntil(expected))
+        );
 
         Assert.Contains(expected, printed, StringComparison.Ordinal);
     }
@@ -47,7 +49,9 @@ public sealed class WorkDocumentTests : IDisposable
             ("/var/lib/app/node", $"{_home}/node"),
             (
                 "await builder.Build().RunAsync();",
-                RunUntil(Expected).Replace("await host.StartAsync();", CreateSecret, StringComparison.Ordinal)));
+                RunUntil(Expected).Replace("await host.StartAsync();", CreateSecret, StringComparison.Ordinal)
+            )
+        );
 
         Assert.Equal(Expected, printed.Trim());
     }
@@ -62,7 +66,11 @@ public sealed class WorkDocumentTests : IDisposable
             await host.StopAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/background-work.md", "AddJob<Invoices>", ("/var/lib/app/node", $"{_home}/node"), ("await builder.Build().RunAsync();", Run));
+            "docs/background-work.md",
+            "AddJob<Invoices>",
+            ("/var/lib/app/node", $"{_home}/node"),
+            ("await builder.Build().RunAsync();", Run)
+        );
 
         Assert.StartsWith("creates invoices with the number ", printed, StringComparison.Ordinal);
     }
@@ -82,7 +90,8 @@ public sealed class WorkDocumentTests : IDisposable
             "README.md",
             "AddWork<Hello>",
             ("AddSwarmNode()", $"AddSwarmNode(node => node.StateDirectory = \"{_home}/node\")"),
-            ("await builder.Build().RunAsync();", RunUntil("Hello from hello.3.")));
+            ("await builder.Build().RunAsync();", RunUntil("Hello from hello.3."))
+        );
 
         Assert.Contains("Hello from hello.3.", printed, StringComparison.Ordinal);
     }
@@ -98,7 +107,8 @@ public sealed class WorkDocumentTests : IDisposable
             "AddPlacementPlugin<PreferCheapNodes>",
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls\", \"http://127.0.0.1:0\"])"),
             ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
-            ("await builder.Build().RunAsync();", RunUntil(expected)));
+            ("await builder.Build().RunAsync();", RunUntil(expected))
+        );
 
         Assert.All(expected, line => Assert.Contains(line, printed, StringComparison.Ordinal));
     }
@@ -167,16 +177,17 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     // The programs run until someone stops them.
-    private static string RunUntil(params string[] outputs) => $$"""
-        using IHost host = builder.Build();
-        await host.StartAsync();
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
-        while (!new[] { "{{string.Join("\", \"", outputs)}}" }.All(Console.Output.Contains))
-        {
-            await timer.WaitForNextTickAsync(limit.Token);
-        }
+    private static string RunUntil(params string[] outputs) =>
+        $$"""
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+            using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
+            while (!new[] { "{{string.Join("\", \"", outputs)}}" }.All(Console.Output.Contains))
+            {
+                await timer.WaitForNextTickAsync(limit.Token);
+            }
 
-        await host.StopAsync();
-        """;
+            await host.StopAsync();
+            """;
 }

@@ -25,7 +25,10 @@ public sealed class ClusterAccessTests(EngineCluster cluster) : IClassFixture<En
         var access = new ClusterAccess(App.Node, TimeProvider.System);
         SwarmClient client = access.GetClient(new EngineRequest(new DefaultHttpContext(), ApiVersion.Newest, maxBodyBytes: 0));
         var annotations = new Annotations { Name = "settings", Labels = { ["text"] = Text } };
-        var create = new CreateConfigRequest { Spec = new ConfigSpec { Annotations = annotations, Data = Google.Protobuf.ByteString.CopyFrom(1) } };
+        var create = new CreateConfigRequest
+        {
+            Spec = new ConfigSpec { Annotations = annotations, Data = Google.Protobuf.ByteString.CopyFrom(1) },
+        };
 
         Node node = await client.Nodes.UpdateAsync(App.Node.NodeId, spec => spec.Annotations = annotations, Cancellation);
         CreateConfigResponse created = await access.Control.CreateConfigAsync(create, cancellationToken: Cancellation);
@@ -43,7 +46,10 @@ public sealed class ClusterAccessTests(EngineCluster cluster) : IClassFixture<En
     {
         Node before = Stored;
 
-        EngineResponse response = await App.PostAsync(FormattableString.Invariant($"/nodes/{before.Id}/update?version={before.Meta.Version.Index}"), spec);
+        EngineResponse response = await App.PostAsync(
+            FormattableString.Invariant($"/nodes/{before.Id}/update?version={before.Meta.Version.Index}"),
+            spec
+        );
 
         Assert.Equal(400, response.Status);
         Assert.Equal(before.Spec, Stored.Spec);

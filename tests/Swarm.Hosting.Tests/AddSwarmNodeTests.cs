@@ -27,7 +27,9 @@ public sealed class AddSwarmNodeTests : IDisposable
     {
         using IHost host = Build(o => o.JoinAddress = "127.0.0.1:1", "state");
 
-        OptionsValidationException e = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(TestContext.Current.CancellationToken));
+        OptionsValidationException e = await Assert.ThrowsAsync<OptionsValidationException>(() =>
+            host.StartAsync(TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains("the join token for", e.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_temporary.At("state")));
@@ -62,9 +64,12 @@ public sealed class AddSwarmNodeTests : IDisposable
                 o.JoinToken = token;
                 o.Listen = listen;
             },
-            "state");
+            "state"
+        );
 
-        OptionsValidationException e = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync(TestContext.Current.CancellationToken));
+        OptionsValidationException e = await Assert.ThrowsAsync<OptionsValidationException>(() =>
+            host.StartAsync(TestContext.Current.CancellationToken)
+        );
 
         string line = Assert.Single(e.Failures);
         Assert.Contains(words, line, StringComparison.Ordinal);
@@ -106,7 +111,8 @@ public sealed class AddSwarmNodeTests : IDisposable
         using IHost host = Build(
             static o => o.StateDirectory = Path.GetRelativePath(Environment.CurrentDirectory, o.StateDirectory),
             "state",
-            more: node => node.AddVolumePlugin("disk", _temporary.At("plugin.sock")));
+            more: node => node.AddVolumePlugin("disk", _temporary.At("plugin.sock"))
+        );
 
         await host.StartAsync(TestContext.Current.CancellationToken);
 
@@ -185,11 +191,13 @@ public sealed class AddSwarmNodeTests : IDisposable
         services.AddLogging();
         services.AddSingleton<INodeIdentityStore>(identity);
         services.AddSingleton<Agent.ITaskStateStore, Agent.InMemoryTaskStateStore>();
-        services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = _temporary.At("state");
-            o.Listen = FreeAddress();
-        }).UseInProcessExecutor(_ => { });
+        services
+            .AddSwarmNode(o =>
+            {
+                o.StateDirectory = _temporary.At("state");
+                o.Listen = FreeAddress();
+            })
+            .UseInProcessExecutor(_ => { });
         await using ServiceProvider provider = services.BuildServiceProvider();
         SwarmNode node = provider.GetRequiredService<SwarmNode>();
 
@@ -208,25 +216,29 @@ public sealed class AddSwarmNodeTests : IDisposable
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         string address = FreeAddress();
         var vault = new Vault();
-        IHost Declared(string name) => Build(
-            o =>
-            {
-                o.Hostname = name;
-                o.Listen = address;
-                o.FirstNode = "one";
-            },
-            name,
-            more: node =>
-            {
-                node.Services.AddSingleton<IJoinTokenPublisher>(vault);
-                node.UseJoinTokens(_ => vault);
-                _ = way switch
+        IHost Declared(string name) =>
+            Build(
+                o =>
                 {
-                    "list" => node.UseManagers(address),
-                    "DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
-                    _ => node.UseManagerDiscovery(services => new OwnDiscovery(services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value)),
-                };
-            });
+                    o.Hostname = name;
+                    o.Listen = address;
+                    o.FirstNode = "one";
+                },
+                name,
+                more: node =>
+                {
+                    node.Services.AddSingleton<IJoinTokenPublisher>(vault);
+                    node.UseJoinTokens(_ => vault);
+                    _ = way switch
+                    {
+                        "list" => node.UseManagers(address),
+                        "DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
+                        _ => node.UseManagerDiscovery(services => new OwnDiscovery(
+                            services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value
+                        )),
+                    };
+                }
+            );
         using IHost first = Declared("one");
         using IHost second = Declared("two");
 
@@ -257,7 +269,8 @@ public sealed class AddSwarmNodeTests : IDisposable
                 o.Hostname = "one";
                 o.Availability = NodeSpec.Types.Availability.Drain;
             },
-            "one");
+            "one"
+        );
         await first.StartAsync(cancellation);
         await using var client = new SwarmClient(socket);
         string token = (await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, cancellation)).RootCa.JoinTokens.Worker;
@@ -270,13 +283,14 @@ public sealed class AddSwarmNodeTests : IDisposable
             },
             "two",
             executor => executor.Register("work", async (context, stop) =>
-            {
-                started.TrySetResult(context.Task.NodeId);
-                var over = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                await using CancellationTokenRegistration registration = stop.Register(() => over.TrySetResult());
-                await over.Task;
-                ended.TrySetResult();
-            }));
+                {
+                    started.TrySetResult(context.Task.NodeId);
+                    var over = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                    await using CancellationTokenRegistration registration = stop.Register(() => over.TrySetResult());
+                    await over.Task;
+                    ended.TrySetResult();
+                })
+        );
         await second.StartAsync(cancellation);
         await client.Services.CreateAsync(
             new ServiceSpec
@@ -285,7 +299,8 @@ public sealed class AddSwarmNodeTests : IDisposable
                 Task = new TaskSpec { Generic = InProcessExecutor.Pack(new Api.Ext.InProcessSpec { Name = "work" }) },
                 Replicated = new ReplicatedService { Replicas = 1 },
             },
-            cancellation);
+            cancellation
+        );
 
         SwarmNode worker = second.Services.GetRequiredService<SwarmNode>();
         Assert.Equal(worker.NodeId, await started.Task.WaitAsync(TestLimits.Hang, cancellation));
@@ -324,7 +339,8 @@ public sealed class AddSwarmNodeTests : IDisposable
 
     private sealed class AsyncExecutorFactory(string state)
     {
-        public IExecutor Make(IServiceProvider services) => new AsyncExecutor(new InProcessExecutor(services.GetRequiredService<IMailboxFactory>()), state);
+        public IExecutor Make(IServiceProvider services) =>
+            new AsyncExecutor(new InProcessExecutor(services.GetRequiredService<IMailboxFactory>()), state);
     }
 
     private sealed class AsyncExecutor(IExecutor inner, string state) : IExecutor, IAsyncDisposable
@@ -341,7 +357,8 @@ public sealed class AddSwarmNodeTests : IDisposable
 
         public bool CanRun(ClusterTask task) => inner.CanRun(task);
 
-        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
+        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) =>
+            inner.CreateController(task, dependencies);
 
         public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken) =>
             inner.SetNetworkBootstrapKeysAsync(keys, cancellationToken);
@@ -367,15 +384,22 @@ public sealed class AddSwarmNodeTests : IDisposable
 
     internal static string FreeAddress() => $"127.0.0.1:{Swarm.Tests.TestPorts.Take()}";
 
-    private IHost Build(Action<SwarmNodeOptions> configure, string directory, Action<InProcessExecutor>? register = null, Action<ISwarmBuilder>? more = null)
+    private IHost Build(
+        Action<SwarmNodeOptions> configure,
+        string directory,
+        Action<InProcessExecutor>? register = null,
+        Action<ISwarmBuilder>? more = null
+    )
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        ISwarmBuilder node = builder.Services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = _temporary.At(directory);
-            configure(o);
-        }).UseInProcessExecutor(register ?? (_ => { }));
+        ISwarmBuilder node = builder
+            .Services.AddSwarmNode(o =>
+            {
+                o.StateDirectory = _temporary.At(directory);
+                configure(o);
+            })
+            .UseInProcessExecutor(register ?? (_ => { }));
         more?.Invoke(node);
         return builder.Build();
     }

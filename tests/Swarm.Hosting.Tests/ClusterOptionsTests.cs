@@ -21,8 +21,7 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         const string Other = "10.0.0.9:5000";
         ManagerPlace place = _kit.Place("a");
         SwarmNode node = await _kit.StartAsync(place, static o => o.IsClusterOptional = true);
-        await node.CreateClusterAsync(
-            static o => (o.Listen, o.Availability) = (Other, NodeSpec.Types.Availability.Drain), Cancellation);
+        await node.CreateClusterAsync(static o => (o.Listen, o.Availability) = (Other, NodeSpec.Types.Availability.Drain), Cancellation);
         await HasAddressAsync(node, Other);
         Assert.Equal(NodeSpec.Types.Availability.Drain, (await node.Client.Nodes.GetAsync(node.NodeId, Cancellation)).Spec.Availability);
         await node.DisposeAsync();
@@ -41,8 +40,9 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
     {
         SwarmNode node = await _kit.StartAsync(_kit.Place("a"), static o => o.IsClusterOptional = true);
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => node.CreateClusterAsync(static o => o.Listen = "nowhere", Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            node.CreateClusterAsync(static o => o.Listen = "nowhere", Cancellation)
+        );
 
         Assert.Equal((SwarmErrorCode.InvalidArgument, SwarmNodeState.NoCluster), (error.Code, node.Status.State));
         await node.CreateClusterAsync(Cancellation);
@@ -56,8 +56,9 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         SwarmNode a = await _kit.StartAsync(placeA);
         string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
-        SwarmNode b = await _kit.StartAsync(
-            placeB, o => (o.JoinAddress, o.JoinToken) = ($"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}", token));
+        SwarmNode b = await _kit.StartAsync(placeB, o =>
+            (o.JoinAddress, o.JoinToken) = ($"{placeB.Address}, 10.0.0.99:4242, {placeA.Address}", token)
+        );
 
         Assert.Equal((a.ClusterId, NodeRole.Manager), (b.ClusterId, b.Role));
     }
@@ -69,8 +70,9 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         SwarmNode[] nodes = await _kit.StartAsync(places);
         SwarmNode kept = nodes[1];
         await kept.Client.Nodes.UpdateAsync(kept.NodeId, static s => s.Annotations.Labels["kept"] = "yes", Cancellation);
-        await _kit.WaitUntilAsync(
-            "b has it", () => kept.Manager!.Writer.Committed.Get<Node>(kept.NodeId)!.Spec.Annotations.Labels.ContainsKey("kept"));
+        await _kit.WaitUntilAsync("b has it", () =>
+            kept.Manager!.Writer.Committed.Get<Node>(kept.NodeId)!.Spec.Annotations.Labels.ContainsKey("kept")
+        );
         await nodes[0].DisposeAsync();
         await nodes[2].DisposeAsync();
 
@@ -78,8 +80,10 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
 
         await _kit.WaitUntilAsync("it leads alone", () => kept.Manager is { Writer.IsLeading: true, ManagerStatuses.Members.Count: 1 });
         await HasAddressAsync(kept, "10.0.0.9:4242");
-        await _kit.WaitUntilAsync("the lost managers are workers", () => kept.Manager!.Writer.Committed.All<Node>()
-            .All(n => n.Id == kept.NodeId || n is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker }));
+        await _kit.WaitUntilAsync("the lost managers are workers", () =>
+            kept.Manager!.Writer.Committed.All<Node>()
+                .All(n => n.Id == kept.NodeId || n is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker })
+        );
         Assert.Equal("yes", kept.Manager!.Writer.Committed.Get<Node>(kept.NodeId)!.Spec.Annotations.Labels["kept"]);
         Assert.Equal(SwarmNodeState.Manager, kept.Status.State);
     }
@@ -122,7 +126,8 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
                 o.Listen = "10.0.0.9:4242";
                 stopped = node.StopAsync();
             },
-            Cancellation);
+            Cancellation
+        );
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => forced);
         await stopped;
@@ -153,6 +158,6 @@ public sealed class ClusterOptionsTests : IAsyncDisposable
         Assert.Null(place.Identity.LoadAddresses());
     }
 
-    private Task HasAddressAsync(SwarmNode node, string address) => _kit.WaitUntilAsync(
-        $"the address is {address}", () => ManagerKit.MemberOf(node, node)?.Addr == address, node);
+    private Task HasAddressAsync(SwarmNode node, string address) =>
+        _kit.WaitUntilAsync($"the address is {address}", () => ManagerKit.MemberOf(node, node)?.Addr == address, node);
 }

@@ -46,8 +46,9 @@ public sealed class ExtensionPointTests : IDisposable
     {
         using IHost host = Build(static node => node.AddController<Greeter>());
 
-        InvalidOperationException e = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => host.StartAsync(TestContext.Current.CancellationToken));
+        InvalidOperationException e = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            host.StartAsync(TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains(nameof(Greeting), e.Message, StringComparison.Ordinal);
     }
@@ -123,19 +124,28 @@ public sealed class ExtensionPointTests : IDisposable
         using IHost host = Build(node =>
         {
             node.Services.AddSingleton(new Greeting("good-day"));
-            node.AddSecretDriver<Vault>("vault").UseInProcessExecutor(executor => executor.Register("read", (context, _) =>
-            {
-                data.TrySetResult((context.Task.Id, Encoding.UTF8.GetString(context.GetSecret("password")!.Value.Span)));
-                return Task.CompletedTask;
-            }));
+            node.AddSecretDriver<Vault>("vault")
+                .UseInProcessExecutor(executor => executor.Register("read", (context, _) =>
+                    {
+                        data.TrySetResult((context.Task.Id, Encoding.UTF8.GetString(context.GetSecret("password")!.Value.Span)));
+                        return Task.CompletedTask;
+                    }));
         });
         await host.StartAsync(cancellationToken);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
 
         await client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "password" }, Driver = new Driver { Name = "vault" } }, cancellationToken);
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "password" },
+                Driver = new Driver { Name = "vault" },
+            },
+            cancellationToken
+        );
         await client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("read").Work(work => work.Name("read").Secret("password")), cancellationToken);
+            Specs.ServiceBuilder.Replicated("read").Work(work => work.Name("read").Secret("password")),
+            cancellationToken
+        );
 
         (string task, string read) = await data.Task.WaitAsync(TestLimits.Hang, cancellationToken);
         Assert.Equal($"good-day {task}", read);
@@ -158,11 +168,15 @@ public sealed class ExtensionPointTests : IDisposable
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        add(builder.Services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = _temporary.At("state");
-            o.Listen = AddSwarmNodeTests.FreeAddress();
-        }).UseInProcessExecutor(static _ => { }));
+        add(
+            builder
+                .Services.AddSwarmNode(o =>
+                {
+                    o.StateDirectory = _temporary.At("state");
+                    o.Listen = AddSwarmNodeTests.FreeAddress();
+                })
+                .UseInProcessExecutor(static _ => { })
+        );
         return builder.Build();
     }
 
@@ -181,20 +195,21 @@ public sealed class ExtensionPointTests : IDisposable
     {
         public string Name => "greeter";
 
-        public void Initialize(IControllerInitContext context)
-        {
-        }
+        public void Initialize(IControllerInitContext context) { }
 
-        public void OnChanged(in StoreChange change, IStoreReader head)
-        {
-        }
+        public void OnChanged(in StoreChange change, IStoreReader head) { }
 
         public bool Reconcile(IControllerContext context) =>
-            context.Head.GetByName<Config>(greeting.Word) is null && !context.TryUpdate(tx => tx.Create(new Config
-            {
-                Id = tx.Ids.NewId(),
-                Spec = new ConfigSpec { Annotations = new Annotations { Name = greeting.Word } },
-            }));
+            context.Head.GetByName<Config>(greeting.Word) is null
+            && !context.TryUpdate(tx =>
+                tx.Create(
+                    new Config
+                    {
+                        Id = tx.Ids.NewId(),
+                        Spec = new ConfigSpec { Annotations = new Annotations { Name = greeting.Word } },
+                    }
+                )
+            );
     }
 
     /// <summary>Provides the greeting and the id of the task.</summary>

@@ -38,20 +38,21 @@ public sealed class HostFeaturesTests : IDisposable
         });
         builder.Services.AddHealthChecks().AddSwarmNode();
         Node(builder, work => work.Register("work", async (context, stop) =>
-        {
-            context.Services.GetRequiredService<Scoped>();
-            string word = context.Services.GetRequiredService<IConfiguration>()["greeting"]!;
-            int nodes = (await context.Services.GetRequiredService<SwarmClient>().Nodes.ListAsync(cancellationToken: stop)).Count;
-            seen.TrySetResult($"{word}, {nodes}");
-            try
-            {
-                await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
-            }
-            finally
-            {
-                ended = true;
-            }
-        })).DeclareService(Service("work"));
+                {
+                    context.Services.GetRequiredService<Scoped>();
+                    string word = context.Services.GetRequiredService<IConfiguration>()["greeting"]!;
+                    int nodes = (await context.Services.GetRequiredService<SwarmClient>().Nodes.ListAsync(cancellationToken: stop)).Count;
+                    seen.TrySetResult($"{word}, {nodes}");
+                    try
+                    {
+                        await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+                    }
+                    finally
+                    {
+                        ended = true;
+                    }
+                }))
+            .DeclareService(Service("work"));
         using IHost host = builder.Build();
         HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
         Assert.Equal(HealthStatus.Unhealthy, (await health.CheckHealthAsync(TestContext.Current.CancellationToken)).Status);
@@ -74,11 +75,14 @@ public sealed class HostFeaturesTests : IDisposable
         HostApplicationBuilder builder = Builder();
         builder.Configuration["Swarm:Work:work:word"] = "good day";
         Node(builder, work => work.Register("work", (context, _) =>
-        {
-            context.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Shop").LogInformation(
-                "{Word} {Colour}", context.Configuration["word"], context.Configuration["colour"]);
-            return Task.CompletedTask;
-        })).DeclareService(Service("work", new InProcessSpec { Name = "work", Settings = { ["colour"] = "blue" } }));
+                {
+                    context
+                        .Services.GetRequiredService<ILoggerFactory>()
+                        .CreateLogger("Shop")
+                        .LogInformation("{Word} {Colour}", context.Configuration["word"], context.Configuration["colour"]);
+                    return Task.CompletedTask;
+                }))
+            .DeclareService(Service("work", new InProcessSpec { Name = "work", Settings = { ["colour"] = "blue" } }));
         using IHost host = builder.Build();
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
@@ -88,8 +92,13 @@ public sealed class HostFeaturesTests : IDisposable
         await Eventually.TrueAsync(() => host.Services.GetRequiredService<SwarmNode>().Status.IsReady);
         Api.Objects.Service service = Assert.Single(await client.Services.ListAsync(cancellationToken: limit.Token));
         string? line = null;
-        await foreach (LogMessage message in client.Logs.ReadAsync(
-            new LogSelector { ServiceIds = { service.Id } }, new LogSubscriptionOptions { Follow = true }, limit.Token))
+        await foreach (
+            LogMessage message in client.Logs.ReadAsync(
+                new LogSelector { ServiceIds = { service.Id } },
+                new LogSubscriptionOptions { Follow = true },
+                limit.Token
+            )
+        )
         {
             line = message.Data.ToStringUtf8();
             break;
@@ -106,12 +115,13 @@ public sealed class HostFeaturesTests : IDisposable
         var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         HostApplicationBuilder builder = Builder();
         Node(builder, work => work.Register("work", (context, stop) =>
-        {
-            ILogger logger = context.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Shop");
-            Array.ForEach([1, 2, 3, 4, 5], line => logger.LogWarning("{Line}", line));
-            written.TrySetResult();
-            return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
-        })).DeclareService(Service("work", new InProcessSpec { Name = "work" }));
+                {
+                    ILogger logger = context.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Shop");
+                    Array.ForEach([1, 2, 3, 4, 5], line => logger.LogWarning("{Line}", line));
+                    written.TrySetResult();
+                    return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+                }))
+            .DeclareService(Service("work", new InProcessSpec { Name = "work" }));
         using IHost host = builder.Build();
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
@@ -170,8 +180,9 @@ public sealed class HostFeaturesTests : IDisposable
         Node(builder, _ => { });
         using IHost host = builder.Build();
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => host.Services.GetRequiredService<SwarmClient>().Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            host.Services.GetRequiredService<SwarmClient>().Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal(SwarmErrorCode.Unavailable, e.Code);
     }
@@ -219,18 +230,21 @@ public sealed class HostFeaturesTests : IDisposable
         await AllowAsync(WorkerClients.Full);
         Assert.Equal(SwarmErrorCode.NotFound, (await Assert.ThrowsAsync<SwarmException>(WriteAsync)).Code);
 
-        Task AllowAsync(string value) => manager.Client.Clusters.UpdateAsync(
-            manager.ClusterId,
-            spec => spec.Annotations.Labels[WorkerClients.Label] = value,
-            cancellationToken: TestContext.Current.CancellationToken);
+        Task AllowAsync(string value) =>
+            manager.Client.Clusters.UpdateAsync(
+                manager.ClusterId,
+                spec => spec.Annotations.Labels[WorkerClients.Label] = value,
+                cancellationToken: TestContext.Current.CancellationToken
+            );
     }
 
-    private static ServiceSpec Service(string name, InProcessSpec? spec = null) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Task = new TaskSpec { Generic = InProcessExecutor.Pack(spec ?? new InProcessSpec { Name = name }) },
-        Replicated = new ReplicatedService { Replicas = 1 },
-    };
+    private static ServiceSpec Service(string name, InProcessSpec? spec = null) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Task = new TaskSpec { Generic = InProcessExecutor.Pack(spec ?? new InProcessSpec { Name = name }) },
+            Replicated = new ReplicatedService { Replicas = 1 },
+        };
 
     private static HostApplicationBuilder Builder()
     {
@@ -239,11 +253,14 @@ public sealed class HostFeaturesTests : IDisposable
         return builder;
     }
 
-    private ISwarmBuilder Node(HostApplicationBuilder builder, Action<InProcessExecutor> register) => builder.Services.AddSwarmNode(o =>
-    {
-        o.StateDirectory = _temporary.At("state");
-        o.Listen = AddSwarmNodeTests.FreeAddress();
-    }).UseInProcessExecutor(register);
+    private ISwarmBuilder Node(HostApplicationBuilder builder, Action<InProcessExecutor> register) =>
+        builder
+            .Services.AddSwarmNode(o =>
+            {
+                o.StateDirectory = _temporary.At("state");
+                o.Listen = AddSwarmNodeTests.FreeAddress();
+            })
+            .UseInProcessExecutor(register);
 
     private sealed class Scoped : IDisposable
     {

@@ -68,8 +68,9 @@ public sealed class JoinFileTests : IDisposable
         string first = NewCa().CreateToken().Text;
         await file.PublishAsync(first, Managers, TestContext.Current.CancellationToken);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => file.PublishAsync(NewCa().CreateToken().Text, Managers, TestContext.Current.CancellationToken).AsTask());
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            file.PublishAsync(NewCa().CreateToken().Text, Managers, TestContext.Current.CancellationToken).AsTask()
+        );
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Contains("another cluster", e.Message, StringComparison.Ordinal);
@@ -96,7 +97,9 @@ public sealed class JoinFileTests : IDisposable
     {
         JoinFile file = await FileWithAsync(text);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => file.GetTokenAsync(TestContext.Current.CancellationToken).AsTask());
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            file.GetTokenAsync(TestContext.Current.CancellationToken).AsTask()
+        );
 
         Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
         Assert.Contains(words, e.Message, StringComparison.Ordinal);

@@ -36,25 +36,37 @@ internal sealed class ManagerKit : IAsyncDisposable
     /// <summary>Creates a node. It is stopped at the latest when this object is disposed.</summary>
     public SwarmNode Node(ManagerPlace place, Action<SwarmNodeOptions>? configure = null)
     {
-        var options = new SwarmNodeOptions { Hostname = place.Name, Listen = place.Address, StartTimeout = TestLimits.Hang };
+        var options = new SwarmNodeOptions
+        {
+            Hostname = place.Name,
+            Listen = place.Address,
+            StartTimeout = TestLimits.Hang,
+        };
         configure?.Invoke(options);
         var mailboxes = new ThreadPoolMailboxFactory(place.Time);
-        var node = new SwarmNode(options, new SwarmNodeDependencies
-        {
-            Executors = [new InProcessExecutor(mailboxes), .. MoreExecutors],
-            Identity = place.Identity,
-            Tasks = new InMemoryTaskStateStore(),
-            Transport = place.Transport(new InMemoryNodeTransport(
-                _network.AddHost(place.Name, mailboxes.Create($"{place.Name}/network")), mailboxes.Create($"{place.Name}/services"))),
-            Issuer = _issuer,
-            Mailboxes = mailboxes,
-            ManagerState = place.State,
-            Discovery = place.Discovery,
+        var node = new SwarmNode(
+            options,
+            new SwarmNodeDependencies
+            {
+                Executors = [new InProcessExecutor(mailboxes), .. MoreExecutors],
+                Identity = place.Identity,
+                Tasks = new InMemoryTaskStateStore(),
+                Transport = place.Transport(
+                    new InMemoryNodeTransport(
+                        _network.AddHost(place.Name, mailboxes.Create($"{place.Name}/network")),
+                        mailboxes.Create($"{place.Name}/services")
+                    )
+                ),
+                Issuer = _issuer,
+                Mailboxes = mailboxes,
+                ManagerState = place.State,
+                Discovery = place.Discovery,
 
-            // A change of the root certificate does not wait for nodes that have stopped.
-            Manager = new SwarmManagerOptions { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } },
-            Loggers = _loggers,
-        });
+                // A change of the root certificate does not wait for nodes that have stopped.
+                Manager = new SwarmManagerOptions { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } },
+                Loggers = _loggers,
+            }
+        );
         _nodes.Add(node);
         return node;
     }
@@ -68,10 +80,10 @@ internal sealed class ManagerKit : IAsyncDisposable
 
     /// <summary>Starts a node that joins the cluster of another node.</summary>
     public Task<SwarmNode> JoinAsync(ManagerPlace place, SwarmNode manager, ManagerPlace at, NodeRole role) => StartAsync(place, options =>
-    {
-        JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
-        (options.JoinAddress, options.JoinToken) = (at.Address, role == NodeRole.Manager ? tokens.Manager : tokens.Worker);
-    });
+        {
+            JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
+            (options.JoinAddress, options.JoinToken) = (at.Address, role == NodeRole.Manager ? tokens.Manager : tokens.Worker);
+        });
 
     /// <summary>Starts managers. The first one creates the cluster.</summary>
     public async Task<SwarmNode[]> StartAsync(params ManagerPlace[] places)
@@ -98,7 +110,7 @@ internal sealed class ManagerKit : IAsyncDisposable
 
     private static string Describe(SwarmNode node) =>
         $"{node.NodeId}: {node.Status}, leading {node.Manager?.Writer.IsLeading}, index {node.Manager?.Writer.Committed.Index}, "
-            + $"members {string.Join("; ", node.Manager?.ManagerStatuses.Members ?? [])}";
+        + $"members {string.Join("; ", node.Manager?.ManagerStatuses.Members ?? [])}";
 
     public async ValueTask DisposeAsync()
     {

@@ -9,20 +9,30 @@ public sealed class NativeLibraryTests
     [Fact]
     public void Hosting_AndAllItsDependencies_HaveNoNativeLibrary()
     {
-        using JsonDocument file = JsonDocument.Parse(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Swarm.Hosting.Tests.deps.json")));
-        Dictionary<string, JsonElement> packages = file.RootElement.GetProperty("targets").EnumerateObject().Last().Value.EnumerateObject()
+        using JsonDocument file = JsonDocument.Parse(
+            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Swarm.Hosting.Tests.deps.json"))
+        );
+        Dictionary<string, JsonElement> packages = file
+            .RootElement.GetProperty("targets")
+            .EnumerateObject()
+            .Last()
+            .Value.EnumerateObject()
             .ToDictionary(static package => package.Name.Split('/')[0], static package => package.Value);
         List<string> used = ["Swarm.Hosting"];
         for (int i = 0; i < used.Count; i++)
         {
-            if (packages.TryGetValue(used[i], out JsonElement package) && package.TryGetProperty("dependencies", out JsonElement dependencies))
+            if (
+                packages.TryGetValue(used[i], out JsonElement package)
+                && package.TryGetProperty("dependencies", out JsonElement dependencies)
+            )
             {
                 used.AddRange([.. dependencies.EnumerateObject().Select(static dependency => dependency.Name).Except(used)]);
             }
         }
 
         Assert.Contains("Google.Protobuf", used);
-        Assert.DoesNotContain(
-            used, name => packages.TryGetValue(name, out JsonElement package) && package.GetRawText().Contains("\"native\"", StringComparison.Ordinal));
+        Assert.DoesNotContain(used, name =>
+            packages.TryGetValue(name, out JsonElement package) && package.GetRawText().Contains("\"native\"", StringComparison.Ordinal)
+        );
     }
 }

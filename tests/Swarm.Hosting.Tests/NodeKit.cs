@@ -45,40 +45,48 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
         IManagerDiscovery? discovery = null,
         string? host = null,
         IReadOnlyList<IExecutor>? executors = null,
-        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
+        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null
+    )
     {
         options.Hostname = name;
         InMemoryHost place = _network.AddHost(host ?? name, _mailboxes.Create($"{name}/network"));
         INodeTransport wire = new InMemoryNodeTransport(place, _mailboxes.Create($"{name}/services"));
-        return new SwarmNode(options, new SwarmNodeDependencies
-        {
-            Executors = executors ?? [new InProcessExecutor(_mailboxes)],
-            Identity = identity,
-            Tasks = tasks ?? new InMemoryTaskStateStore(),
-            Transport = transport?.Invoke(wire) ?? wire,
-            Issuer = Issuer,
-            Mailboxes = _mailboxes,
-            Loggers = _loggers,
-            Discovery = discovery,
-            Resolve = resolve ?? Dns.GetHostAddressesAsync,
-            JoinTokens = tokens,
-            TokenPublisher = tokens as IJoinTokenPublisher,
-        });
+        return new SwarmNode(
+            options,
+            new SwarmNodeDependencies
+            {
+                Executors = executors ?? [new InProcessExecutor(_mailboxes)],
+                Identity = identity,
+                Tasks = tasks ?? new InMemoryTaskStateStore(),
+                Transport = transport?.Invoke(wire) ?? wire,
+                Issuer = Issuer,
+                Mailboxes = _mailboxes,
+                Loggers = _loggers,
+                Discovery = discovery,
+                Resolve = resolve ?? Dns.GetHostAddressesAsync,
+                JoinTokens = tokens,
+                TokenPublisher = tokens as IJoinTokenPublisher,
+            }
+        );
     }
 
     public static SwarmNodeOptions Manager() => new() { Listen = ManagerAddress };
 
     public static SwarmNodeOptions Worker(string token) => new() { JoinAddress = ManagerAddress, JoinToken = token };
 
-    public static string WorkerToken(SwarmNode manager) => manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
+    public static string WorkerToken(SwarmNode manager) =>
+        manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
 
-    public static string ManagerToken(SwarmNode manager) => manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
+    public static string ManagerToken(SwarmNode manager) =>
+        manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
     /// <summary>Waits until a log line contains a text.</summary>
-    public Task LineAsync(string words) => Eventually.TrueAsync(
-        () => Lines.Any(l => l.Contains(words, StringComparison.Ordinal)),
-        () => string.Join('\n', Lines.TakeLast(60)),
-        $"the log contains '{words}'");
+    public Task LineAsync(string words) =>
+        Eventually.TrueAsync(
+            () => Lines.Any(l => l.Contains(words, StringComparison.Ordinal)),
+            () => string.Join('\n', Lines.TakeLast(60)),
+            $"the log contains '{words}'"
+        );
 
     /// <summary>
     /// Advances the clock in steps of one second until a task completes. Between the steps, the nodes have as much time as they need.
@@ -106,10 +114,13 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
 
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        Lines.Enqueue($"{logLevel}: {formatter(state, exception)}");
+    public void Log<TState>(
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) => Lines.Enqueue($"{logLevel}: {formatter(state, exception)}");
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }

@@ -96,8 +96,8 @@ public sealed class WebApplicationTests : IDisposable
         builder.Logging.ClearProviders().AddProvider(log ?? NullLoggerProvider.Instance);
         builder.WebHost.UseUrls(url);
         builder.Services.AddHealthChecks().AddSwarmNode();
-        builder.Services
-            .AddSwarmNode(node =>
+        builder
+            .Services.AddSwarmNode(node =>
             {
                 (node.Hostname, node.StateDirectory, node.Listen) = (name, _temporary.At(name), AddSwarmNodeTests.FreeAddress());
                 (node.JoinFile, node.FirstNode) = (_temporary.At("cluster.join"), "one");
@@ -110,8 +110,12 @@ public sealed class WebApplicationTests : IDisposable
         return (app, url);
     }
 
-    private Task RespondsAsync(string url, string start) => Eventually.TrueAsync(
-        $"{url} responds '{start}'", async () => (await GetAsync(url)).StartsWith(start, StringComparison.Ordinal), () => GetAsync(url));
+    private Task RespondsAsync(string url, string start) =>
+        Eventually.TrueAsync(
+            $"{url} responds '{start}'",
+            async () => (await GetAsync(url)).StartsWith(start, StringComparison.Ordinal),
+            () => GetAsync(url)
+        );
 
     private async Task<string> GetAsync(string url)
     {
@@ -139,12 +143,15 @@ public sealed class WebApplicationTests : IDisposable
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            stop();
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => stop();
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     private sealed class LaterService(SwarmNode node) : IHostedService

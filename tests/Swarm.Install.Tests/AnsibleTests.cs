@@ -45,11 +45,13 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         var watch = Stopwatch.StartNew();
         await PlayAsync("site.yml");
         await ControlAsync("service create --name web --runtime process --command /bin/sleep --args 100000 --replicas 5 --wait");
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"| Ansible, 4 machines | 2 commands | {watch.Elapsed.TotalMinutes:0.0} minutes |"));
+        Console.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"| Ansible, 4 machines | 2 commands | {watch.Elapsed.TotalMinutes:0.0} minutes |")
+        );
         Assert.Equal(["node-1 READY REACHABLE *", "node-2 READY", "node-3 READY", "node-4 READY"], await ListNodesAsync());
         await ControlAsync(
-            "service create --name disk --runtime process --command /bin/sleep --args 100000 --constraint node.labels.disk==ssd --wait");
+            "service create --name disk --runtime process --command /bin/sleep --args 100000 --constraint node.labels.disk==ssd --wait"
+        );
         Assert.Contains("disk.1", await ControlAsync("node ps node-2"), StringComparison.Ordinal);
         Assert.Equal(0, await PlayAsync("site.yml"));
 
@@ -63,12 +65,12 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         Move("node-2", "managers");
         Move("node-3", "managers");
         Move("node-4", "removed");
-        _inventory = _inventory.Replace(
-            await ReleaseFiles.GetAsync(Package), await CreateNextVersionAsync(), StringComparison.Ordinal);
+        _inventory = _inventory.Replace(await ReleaseFiles.GetAsync(Package), await CreateNextVersionAsync(), StringComparison.Ordinal);
         await PlayAsync("site.yml");
         Assert.Equal(
             ["node-1 READY REACHABLE", "node-2 READY REACHABLE", "node-3 READY REACHABLE"],
-            (await ListNodesAsync()).Select(static node => node.TrimEnd(' ', '*')));
+            (await ListNodesAsync()).Select(static node => node.TrimEnd(' ', '*'))
+        );
         Assert.Subset((await FindTasksAsync("node-1", "node-2", "node-3")).ToHashSet(), before.ToHashSet());
         Assert.EndsWith("+next\n", await _machines.SucceedAsync("node-3", "dpkg-query --show swarmd"), StringComparison.Ordinal);
         const string left = "/usr/bin/swarmd /var/lib/swarmd/certificates/swarm-node.crt";
@@ -83,7 +85,8 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         Assert.Equal(0, await PlayAsync("site.yml"));
         Assert.Equal("node-4 READY", (await ListNodesAsync())[^1]);
         await Eventually.TrueAsync("all replicas run", async () =>
-            (await ControlAsync("service ls --format '{{.Name}} {{.Replicas}}'")).Contains("web 5/5", StringComparison.Ordinal));
+            (await ControlAsync("service ls --format '{{.Name}} {{.Replicas}}'")).Contains("web 5/5", StringComparison.Ordinal)
+        );
     }
 
     // Each mistake is explained, and the nodes continue to run.
@@ -97,7 +100,8 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         _inventory = correct.Replace("swarm_options: []", "swarm_options: ['--log-levl debug']", StringComparison.Ordinal);
         await AssertFailsAsync("unknown option '--log-levl'. Perhaps you mean --log-level.");
 
-        _inventory = correct.Replace("disk: ssd", "disk: nvme", StringComparison.Ordinal)
+        _inventory = correct
+            .Replace("disk: ssd", "disk: nvme", StringComparison.Ordinal)
             .Replace(_machines.AddressOf("node-4"), "198.18.1.99", StringComparison.Ordinal);
         await AssertFailsAsync("node-4 did not respond, so nothing was changed on it.");
         Assert.Contains("nvme", await ControlAsync("node inspect node-2"), StringComparison.Ordinal);
@@ -128,16 +132,18 @@ public sealed partial class AnsibleTests : IAsyncLifetime
     {
         string inventory = Path.Combine(_directory, "inventory.yml");
         await File.WriteAllTextAsync(inventory, _inventory);
-        return await _machines.RunAsync(DebianMachines.Computer, $"""
+        return await _machines.RunAsync(
+            DebianMachines.Computer,
+            $"""
             cd '{Playbooks}'
             export LC_ALL=C.UTF-8 ANSIBLE_HOME='{_directory}' ANSIBLE_NOCOLOR=1 ANSIBLE_HOST_KEY_CHECKING=False
             export ANSIBLE_SSH_COMMON_ARGS='-o UserKnownHostsFile=/dev/null'
             ansible-playbook --inventory '{inventory}' --user admin --private-key '{_machines.Key}' {playbook}
-            """);
+            """
+        );
     }
 
-    private static string[] Lines(string text) =>
-        text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static string[] Lines(string text) => text.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 
     private Task<string> ControlAsync(string command) => _machines.SucceedAsync("node-1", "swarmctl " + command);
 

@@ -97,7 +97,12 @@ internal sealed partial class BaseImageRegistry : IAsyncDisposable
     private JsonObject AddBlob(string type, byte[] content)
     {
         _files[$"/v2/base/blobs/{Digest(content)}"] = ("application/octet-stream", content);
-        return new JsonObject { ["mediaType"] = type, ["size"] = content.Length, ["digest"] = Digest(content) };
+        return new JsonObject
+        {
+            ["mediaType"] = type,
+            ["size"] = content.Length,
+            ["digest"] = Digest(content),
+        };
     }
 
     private static async Task<byte[]> CreateLayerAsync()

@@ -11,7 +11,12 @@ public sealed class ContainerImageTests
     {
         await using DockerMachines machines = await DockerMachines.StartAsync(3, await ReleaseFiles.GetFolderAsync());
 
-        string output = await InstallPage.RunAsync("Container image", machines, ("nginx:alpine", PrivateEngine.Image), ("--privileged", Privileged()));
+        string output = await InstallPage.RunAsync(
+            "Container image",
+            machines,
+            ("nginx:alpine", PrivateEngine.Image),
+            ("--privileged", Privileged())
+        );
 
         Assert.Matches("web .* 5/5", output);
 
@@ -21,11 +26,18 @@ public sealed class ContainerImageTests
         await SucceedAsync(machines, "docker restart swarmd");
         await Eventually.TrueAsync(
             "the first node is READY again",
-            async () => (await machines.RunAsync("node-1", "docker exec swarmd swarmctl node ls --filter name=node-1")).Output
-                .Contains(" READY ", StringComparison.Ordinal),
-            async () => (await machines.RunAsync("node-1", "docker logs --tail 20 swarmd 2>&1")).Output);
+            async () =>
+                (await machines.RunAsync("node-1", "docker exec swarmd swarmctl node ls --filter name=node-1")).Output.Contains(
+                    " READY ",
+                    StringComparison.Ordinal
+                ),
+            async () => (await machines.RunAsync("node-1", "docker logs --tail 20 swarmd 2>&1")).Output
+        );
         Assert.Contains(
-            "192.0.2.1:4242", await SucceedAsync(machines, "docker exec swarmd swarmctl node inspect node-1"), StringComparison.Ordinal);
+            "192.0.2.1:4242",
+            await SucceedAsync(machines, "docker exec swarmd swarmctl node inspect node-1"),
+            StringComparison.Ordinal
+        );
         Assert.Equal(containers, await SucceedAsync(machines, Containers));
     }
 

@@ -51,6 +51,7 @@ public sealed class DebianCluster : IAsyncLifetime
                 last = result.Output + result.Error;
                 return result.ExitCode == 0 && last.Contains(text, StringComparison.Ordinal);
             },
-            () => Task.FromResult(last));
+            () => Task.FromResult(last)
+        );
     }
 }

@@ -26,12 +26,15 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
     {
         const string Tasks = "pgrep --exact --list-full sleep";
         const string Version = "dpkg-query --show --showformat '${Version}' swarmd";
-        await cluster.Machines.SucceedAsync("node-2", """
+        await cluster.Machines.SucceedAsync(
+            "node-2",
+            """
             dpkg-deb --raw-extract swarmd_*.deb newer
             sed -i 's/^Version: .*/&.1/' newer/DEBIAN/control
             rm swarmd_*.deb
             dpkg-deb -Znone --build newer swarmd_newer_amd64.deb
-            """);
+            """
+        );
         string node = await cluster.Machines.SucceedAsync("node-2", "systemctl show swarmd --property MainPID");
         string version = await cluster.Machines.SucceedAsync("node-2", Version);
         string tasks = await cluster.Machines.SucceedAsync("node-2", Tasks);
@@ -58,12 +61,15 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
     [Fact]
     public async Task Remove_PackageOfANodeInACluster_SaysThatItsTasksContinue()
     {
-        string printed = await cluster.Machines.SucceedAsync("node-4", """
+        string printed = await cluster.Machines.SucceedAsync(
+            "node-4",
+            """
             apt-get install -y ./swarmd_*_amd64.deb
             install -D /dev/null /var/lib/swarmd/certificates/swarm-node.key
             apt-get purge -y swarmd
             rm -r /var/lib/swarmd
-            """);
+            """
+        );
 
         Assert.Contains("This node has not left its cluster. Its tasks can still run", printed, StringComparison.Ordinal);
     }
@@ -86,11 +92,20 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
         string packages = home.CreateSubdirectory("packages").FullName;
         await ReleaseFiles.BuildAsync(
             "dotnet",
-            "pack", Path.Combine(Tool.Root, "samples", "swarmctl"), "--no-build", "-c", "Release", "-o", packages, "-p:MinVerVersionOverride=0.0.0");
+            "pack",
+            Path.Combine(Tool.Root, "samples", "swarmctl"),
+            "--no-build",
+            "-c",
+            "Release",
+            "-o",
+            packages,
+            "-p:MinVerVersionOverride=0.0.0"
+        );
         await File.WriteAllTextAsync(
             Path.Combine(home.CreateSubdirectory(".nuget/NuGet").FullName, "NuGet.Config"),
             $"""<configuration><packageSources><clear /><add key="local" value="{packages}" /></packageSources></configuration>""",
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         cluster.Machines.Environment = new Dictionary<string, string>
         {
             ["HOME"] = home.FullName,
@@ -105,7 +120,8 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
         string nodes = await InstallPage.RunAsync(
             "Your own computer",
             cluster.Machines,
-            [("scp root@192.0.2.1:alice.swarm .", cluster.Machines.GetCopyCommand("node-1", "alice.swarm")), .. cluster.Replaced]);
+            [("scp root@192.0.2.1:alice.swarm .", cluster.Machines.GetCopyCommand("node-1", "alice.swarm")), .. cluster.Replaced]
+        );
 
         Assert.Contains(" node-1 ", nodes, StringComparison.Ordinal);
         home.Delete(recursive: true);

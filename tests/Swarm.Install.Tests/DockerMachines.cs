@@ -22,8 +22,9 @@ internal sealed class DockerMachines : IMachines, IAsyncDisposable
         var machines = new DockerMachines(folder);
         try
         {
-            PrivateEngine[] engines = await Task.WhenAll(Enumerable.Range(1, count)
-                .Select(static n => PrivateEngine.StartAsync(new PrivateEngineOptions { Name = $"node-{n}" })));
+            PrivateEngine[] engines = await Task.WhenAll(
+                Enumerable.Range(1, count).Select(static n => PrivateEngine.StartAsync(new PrivateEngineOptions { Name = $"node-{n}" }))
+            );
             for (int i = 0; i < count; i++)
             {
                 machines._engines.Add($"node-{i + 1}", engines[i]);
@@ -44,11 +45,26 @@ internal sealed class DockerMachines : IMachines, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public Task<ToolResult> RunAsync(string machine, string script) => Tool.RunLongProgramAsync(
-        "nsenter", null,
-        "--target", Holder(_engines[machine]), "--mount", "--net", "--uts", "--ipc", "--pid", "--",
-        "env", "-i", "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/run",
-        "bash", "-euc", $"cd '{_folder}'\n{script}");
+    public Task<ToolResult> RunAsync(string machine, string script) =>
+        Tool.RunLongProgramAsync(
+            "nsenter",
+            null,
+            "--target",
+            Holder(_engines[machine]),
+            "--mount",
+            "--net",
+            "--uts",
+            "--ipc",
+            "--pid",
+            "--",
+            "env",
+            "-i",
+            "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+            "HOME=/run",
+            "bash",
+            "-euc",
+            $"cd '{_folder}'\n{script}"
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -65,24 +81,37 @@ internal sealed class DockerMachines : IMachines, IAsyncDisposable
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"node-{number}");
         string bridge = engine == first ? "ip link add switch type bridge && ip link set switch up" : "true";
-        (await Tool.RunProgramAsync(
-            "nsenter", null, "--target", Holder(first), "--net", "--", "sh", "-ec",
-            $"""
-            {bridge}
-            ip link add port{number} type veth peer name lan0 netns {Holder(engine)}
-            ip link set port{number} master switch up
-            """)).Succeeded();
-        (await RunAsync(
-            name,
-            $"""
-            ip address add 192.0.2.{number}/24 dev lan0
-            ip link set lan0 up
-            mount -t tmpfs tmpfs /var/lib
-            mount -t tmpfs tmpfs /run
-            mount --make-shared /var/lib
-            mount --make-shared /run
-            touch /run/docker.sock
-            mount --bind '{engine.Root}/docker.sock' /run/docker.sock
-            """)).Succeeded();
+        (
+            await Tool.RunProgramAsync(
+                "nsenter",
+                null,
+                "--target",
+                Holder(first),
+                "--net",
+                "--",
+                "sh",
+                "-ec",
+                $"""
+                {bridge}
+                ip link add port{number} type veth peer name lan0 netns {Holder(engine)}
+                ip link set port{number} master switch up
+                """
+            )
+        ).Succeeded();
+        (
+            await RunAsync(
+                name,
+                $"""
+                ip address add 192.0.2.{number}/24 dev lan0
+                ip link set lan0 up
+                mount -t tmpfs tmpfs /var/lib
+                mount -t tmpfs tmpfs /run
+                mount --make-shared /var/lib
+                mount --make-shared /run
+                touch /run/docker.sock
+                mount --bind '{engine.Root}/docker.sock' /run/docker.sock
+                """
+            )
+        ).Succeeded();
     }
 }

@@ -17,7 +17,9 @@ internal static partial class InstallPage
 
     /// <summary>Gets the blocks for which neither a machine nor a reason is given.</summary>
     public static IEnumerable<string> BlocksWithoutMachines =>
-        Part().Matches(Text).Where(static p => p.Groups["code"].Success && !p.Groups["on"].Success && !p.Groups["reason"].Success)
+        Part()
+            .Matches(Text)
+            .Where(static p => p.Groups["code"].Success && !p.Groups["on"].Success && !p.Groups["reason"].Success)
             .Select(static p => p.Groups["code"].Value);
 
     /// <summary>Finds the join token for workers in the output of commands. Empty if there is none.</summary>
@@ -25,9 +27,16 @@ internal static partial class InstallPage
 
     /// <summary>Gets how many commands a user types in a chapter, on all machines together.</summary>
     /// <param name="heading">The heading of the chapter.</param>
-    public static int CountCommands(string heading) => Steps(heading).Sum(static step =>
-        Machines(step).Length * HereDocument().Replace(step.Groups["code"].Value, "").Replace("\\\n", "", StringComparison.Ordinal)
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
+    public static int CountCommands(string heading) =>
+        Steps(heading)
+            .Sum(static step =>
+                Machines(step).Length
+                * HereDocument()
+                    .Replace(step.Groups["code"].Value, "")
+                    .Replace("\\\n", "", StringComparison.Ordinal)
+                    .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                    .Length
+            );
 
     /// <summary>Runs all commands of a chapter, and prints how long this took.</summary>
     /// <param name="heading">The heading of the chapter.</param>
@@ -46,13 +55,22 @@ internal static partial class InstallPage
             }
         }
 
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"| {heading} | {CountCommands(heading)} commands | {watch.Elapsed.TotalMinutes:0.0} minutes |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| {heading} | {CountCommands(heading)} commands | {watch.Elapsed.TotalMinutes:0.0} minutes |"
+            )
+        );
         return output.ToString();
     }
 
     private static async Task RunStepAsync(
-        IMachines machines, string machine, Match step, StringBuilder output, (string From, string To)[] replaced)
+        IMachines machines,
+        string machine,
+        Match step,
+        StringBuilder output,
+        (string From, string To)[] replaced
+    )
     {
         string token = FindToken(output.ToString());
         string code = Localized(step.Groups["code"].Value);
@@ -66,16 +84,20 @@ internal static partial class InstallPage
             await Eventually.TrueAsync(
                 $"{machine}: {command}",
                 async () => (last = await machines.RunAsync(machine, command)).ExitCode == 0,
-                () => Task.FromResult($"{last.Output}\n{last.Error}"));
+                () => Task.FromResult($"{last.Output}\n{last.Error}")
+            );
         }
 
-        string Localized(string text) => replaced.Append((From: "SWMTKN-1-...", To: token))
-            .Aggregate(text, static (all, r) => all.Replace(r.From, r.To, StringComparison.Ordinal));
+        string Localized(string text) =>
+            replaced
+                .Append((From: "SWMTKN-1-...", To: token))
+                .Aggregate(text, static (all, r) => all.Replace(r.From, r.To, StringComparison.Ordinal));
     }
 
     private static IEnumerable<Match> Steps(string heading)
     {
-        string chapter = Regex.Split(Text, "^##+ ", RegexOptions.Multiline)
+        string chapter = Regex
+            .Split(Text, "^##+ ", RegexOptions.Multiline)
             .Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
         return Part().Matches(chapter).Where(static p => p.Groups["on"].Success);
     }
@@ -84,7 +106,8 @@ internal static partial class InstallPage
 
     [GeneratedRegex(
         @"(<!-- on: (?<on>[\w -]+?) -->\s*|<!-- not run: (?<reason>.*?) -->\s*)?"
-        + @"```sh\r?\n(?<code>[\s\S]*?)```(\s*<!-- until: (?<until>.*?) -->)*")]
+            + @"```sh\r?\n(?<code>[\s\S]*?)```(\s*<!-- until: (?<until>.*?) -->)*"
+    )]
     private static partial Regex Part();
 
     [GeneratedRegex(@"(?<=<<'TEXT'\n)[\s\S]*?^TEXT\n", RegexOptions.Multiline)]

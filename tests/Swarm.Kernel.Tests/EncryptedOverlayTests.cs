@@ -21,7 +21,10 @@ public sealed class EncryptedOverlayTests : IAsyncDisposable
         OverlayHosts.Host host = _hosts.Hosts[0];
         HostNetworks plain = _hosts.Desired(host);
         OverlayNetwork first = plain.Networks[0] with { IsEncrypted = true };
-        OverlayNetwork second = new("more", 70000, [IPNetwork.Parse("10.0.2.0/24")], [IPAddress.Parse("10.0.2.201")]) { IsEncrypted = true };
+        OverlayNetwork second = new("more", 70000, [IPNetwork.Parse("10.0.2.0/24")], [IPAddress.Parse("10.0.2.201")])
+        {
+            IsEncrypted = true,
+        };
 
         Assert.Empty(host.Networking.Apply(plain with { Networks = [first] }).Failures);
         Assert.Empty(host.Networking.Apply(plain with { Networks = [first, second] }).Failures);

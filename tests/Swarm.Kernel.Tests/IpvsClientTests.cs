@@ -110,9 +110,15 @@ public sealed class IpvsClientTests : IDisposable
 
         _ipvs.Apply(batch);
 
-        IReadOnlyList<(IpvsServiceKey Service, IpvsDestination Destination)> all =
-            _ipvs.GetDestinations([.. desired.Select(static w => w.Key), IpvsServiceKey.ByMark(8), IpvsServiceKey.ByMark(8, AddressFamily.InterNetworkV6)]);
-        Assert.Equal(desired.SelectMany(w => _ipvs.GetDestinations(w.Key).Select(d => (w.Key, d.Destination))).ToHashSet(), all.ToHashSet());
+        IReadOnlyList<(IpvsServiceKey Service, IpvsDestination Destination)> all = _ipvs.GetDestinations([
+            .. desired.Select(static w => w.Key),
+            IpvsServiceKey.ByMark(8),
+            IpvsServiceKey.ByMark(8, AddressFamily.InterNetworkV6),
+        ]);
+        Assert.Equal(
+            desired.SelectMany(w => _ipvs.GetDestinations(w.Key).Select(d => (w.Key, d.Destination))).ToHashSet(),
+            all.ToHashSet()
+        );
         Assert.Equal(number, all.Count);
     }
 
@@ -159,7 +165,8 @@ public sealed class IpvsClientTests : IDisposable
 
         Assert.Equal(
             ["-A -t 10.9.0.100:80 -s wlc", "-a -t 10.9.0.100:80 -r 10.9.0.11:8080 -m -w 3", "-A -f 257 -s rr -p 60"],
-            rules.Order(StringComparer.Ordinal).OrderBy(static r => r.Contains("-f", StringComparison.Ordinal)));
+            rules.Order(StringComparer.Ordinal).OrderBy(static r => r.Contains("-f", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -192,7 +199,11 @@ public sealed class IpvsClientTests : IDisposable
         Assert.StartsWith("cannot add the IPVS service tcp 10.9.0.100:80: ", twice.Message, StringComparison.Ordinal);
         NetlinkException absent = Assert.Throws<NetlinkException>(() => _ipvs.Remove(Web(), destination));
         Assert.Equal(NoDestination, absent.Errno);
-        Assert.StartsWith("cannot remove the IPVS destination 10.9.0.11 port 8080 of tcp 10.9.0.100:80: ", absent.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "cannot remove the IPVS destination 10.9.0.11 port 8080 of tcp 10.9.0.100:80: ",
+            absent.Message,
+            StringComparison.Ordinal
+        );
         Assert.Throws<NetlinkException>(() => _ipvs.Add(new IpvsService(IpvsServiceKey.ByMark(9)) { Scheduler = "nonesuch" }));
     }
 
@@ -238,18 +249,28 @@ public sealed class IpvsClientTests : IDisposable
         _ipvs.Add(Web(), new IpvsDestination(IPAddress.Parse("127.0.0.11"), 80));
         _ipvs.Add(Web(), new IpvsDestination(IPAddress.Parse("127.0.0.12"), 80));
 
-        Socket[] calls = [.. Enumerable.Range(0, 6).Select(_ => _namespace.Run(static () =>
-        {
-            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-            socket.Connect(Virtual, 80);
-            return socket;
-        }))];
+        Socket[] calls =
+        [
+            .. Enumerable
+                .Range(0, 6)
+                .Select(_ =>
+                    _namespace.Run(static () =>
+                    {
+                        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+                        socket.Connect(Virtual, 80);
+                        return socket;
+                    })
+                ),
+        ];
 
         // The kernel updates its counters every two seconds.
         ulong[] connections = [];
         SpinWait.SpinUntil(
-            () => (connections = [.. _ipvs.GetDestinations(Web()).Select(static d => d.Statistics.Connections)]).Sum(static c => (long)c) == 6,
-            TestLimits.Hang);
+            () =>
+                (connections = [.. _ipvs.GetDestinations(Web()).Select(static d => d.Statistics.Connections)]).Sum(static c => (long)c)
+                == 6,
+            TestLimits.Hang
+        );
         Assert.Equal([3UL, 3UL], connections);
         Assert.Equal([3U, 3U], _ipvs.GetDestinations(Web()).Select(static d => d.ActiveConnections));
         Assert.Equal(6UL, Assert.Single(_ipvs.GetServices()).Statistics.Connections);
@@ -263,10 +284,11 @@ public sealed class IpvsClientTests : IDisposable
 
     private static IpvsServiceKey Web() => IpvsServiceKey.ByAddress(IpvsProtocol.Tcp, Virtual, 80);
 
-    private TcpListener Listen(string address) => _namespace.Run(() =>
-    {
-        var listener = new TcpListener(IPAddress.Parse(address), 80);
-        listener.Start();
-        return listener;
-    });
+    private TcpListener Listen(string address) =>
+        _namespace.Run(() =>
+        {
+            var listener = new TcpListener(IPAddress.Parse(address), 80);
+            listener.Start();
+            return listener;
+        });
 }

@@ -33,8 +33,9 @@ internal sealed class TestState
         };
         var stored = (T)o.WithMeta(meta);
         string key = Key<T>(o.Id);
-        _changes.Add(new StoreChange(
-            _objects.TryGetValue(key, out IStoreObject? old) ? ChangeAction.Update : ChangeAction.Create, old, stored));
+        _changes.Add(
+            new StoreChange(_objects.TryGetValue(key, out IStoreObject? old) ? ChangeAction.Update : ChangeAction.Create, old, stored)
+        );
         _objects[key] = stored;
         _view = null;
         return stored;
@@ -72,16 +73,36 @@ internal sealed class TestState
         {
             switch (o)
             {
-                case Node node: snapshot.Nodes.Add(node); break;
-                case Service service: snapshot.Services.Add(service); break;
-                case ClusterTask task: snapshot.Tasks.Add(task); break;
-                case Cluster cluster: snapshot.Clusters.Add(cluster); break;
-                case Secret secret: snapshot.Secrets.Add(secret); break;
-                case Config config: snapshot.Configs.Add(config); break;
-                case Network network: snapshot.Networks.Add(network); break;
-                case Resource resource: snapshot.Resources.Add(resource); break;
-                case Extension extension: snapshot.Extensions.Add(extension); break;
-                case Volume volume: snapshot.Volumes.Add(volume); break;
+                case Node node:
+                    snapshot.Nodes.Add(node);
+                    break;
+                case Service service:
+                    snapshot.Services.Add(service);
+                    break;
+                case ClusterTask task:
+                    snapshot.Tasks.Add(task);
+                    break;
+                case Cluster cluster:
+                    snapshot.Clusters.Add(cluster);
+                    break;
+                case Secret secret:
+                    snapshot.Secrets.Add(secret);
+                    break;
+                case Config config:
+                    snapshot.Configs.Add(config);
+                    break;
+                case Network network:
+                    snapshot.Networks.Add(network);
+                    break;
+                case Resource resource:
+                    snapshot.Resources.Add(resource);
+                    break;
+                case Extension extension:
+                    snapshot.Extensions.Add(extension);
+                    break;
+                case Volume volume:
+                    snapshot.Volumes.Add(volume);
+                    break;
             }
         }
 

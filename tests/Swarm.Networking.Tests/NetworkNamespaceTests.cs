@@ -31,7 +31,10 @@ public sealed class NetworkNamespaceTests
             process.WaitForExit();
         });
 
-        string[] threads = [.. Directory.GetDirectories("/proc/self/task").Where(static t => GetName(t) is ".NET Sockets" or ".NET SigHandler")];
+        string[] threads =
+        [
+            .. Directory.GetDirectories("/proc/self/task").Where(static t => GetName(t) is ".NET Sockets" or ".NET SigHandler"),
+        ];
         Assert.Contains(threads, static t => GetName(t) == ".NET Sockets");
         Assert.All(threads, static t => Assert.Equal(new FileInfo("/proc/self/ns/net").LinkTarget, new FileInfo(t + "/ns/net").LinkTarget));
 
@@ -75,7 +78,9 @@ public sealed class NetworkNamespaceTests
         // If another program calls ip netns for the first time, it can mount the folder on itself. This would hide existing names.
         string name = $"swarm-test-{Environment.ProcessId}";
         NetworkNamespace.Create(name).Dispose();
-        string folder = Assert.Single(File.ReadAllLines("/proc/self/mountinfo"), static l => l.Contains(" /run/netns ", StringComparison.Ordinal));
+        string folder = Assert.Single(File.ReadAllLines("/proc/self/mountinfo"), static l =>
+            l.Contains(" /run/netns ", StringComparison.Ordinal)
+        );
         Assert.Contains(" shared:", folder, StringComparison.Ordinal);
         NetworkNamespace.Delete(name);
         Assert.DoesNotContain(name, NetworkNamespace.GetNames());
@@ -94,7 +99,9 @@ public sealed class NetworkNamespaceTests
         int port = ((IPEndPoint)inside.LocalEndPoint!).Port;
 
         // The loopback link in the namespace is down, so the socket cannot send. A socket outside could.
-        await Assert.ThrowsAsync<SocketException>(async () => await inside.SendToAsync(new byte[1], new IPEndPoint(IPAddress.Loopback, port)));
+        await Assert.ThrowsAsync<SocketException>(async () =>
+            await inside.SendToAsync(new byte[1], new IPEndPoint(IPAddress.Loopback, port))
+        );
     }
 
     [Fact]

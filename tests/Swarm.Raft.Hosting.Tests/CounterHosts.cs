@@ -88,17 +88,19 @@ internal sealed class CounterHosts : IAsyncDisposable
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(new ProblemLog(Problems));
-        builder.Services.AddRaftGroup("counter", o =>
-        {
-            o.Id = id;
-            o.Directory = Path.Combine(_home, $"{id}");
-            o.Join = members.Length == 0;
-            o.Members = (members.Length == 0 ? [id] : members).ToDictionary(m => m, AddressOf);
-            o.RequestTimeout = RequestTimeout;
-            o.ForceNewGroup = ForceNewGroup;
-            o.Node.SnapshotEntries = 20;
-            o.Node.KeepEntries = 2;
-        }).AddStateMachine<Counter>();
+        builder
+            .Services.AddRaftGroup("counter", o =>
+            {
+                o.Id = id;
+                o.Directory = Path.Combine(_home, $"{id}");
+                o.Join = members.Length == 0;
+                o.Members = (members.Length == 0 ? [id] : members).ToDictionary(m => m, AddressOf);
+                o.RequestTimeout = RequestTimeout;
+                o.ForceNewGroup = ForceNewGroup;
+                o.Node.SnapshotEntries = 20;
+                o.Node.KeepEntries = 2;
+            })
+            .AddStateMachine<Counter>();
         IHost host = builder.Build();
         await host.StartAsync();
         _hosts.Add(id, host);
@@ -140,17 +142,20 @@ internal sealed class CounterHosts : IAsyncDisposable
     {
         public ILogger CreateLogger(string categoryName) => this;
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
 
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            problems.Enqueue(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => problems.Enqueue(formatter(state, exception));
     }
 
     public ValueTask DisposeAsync()

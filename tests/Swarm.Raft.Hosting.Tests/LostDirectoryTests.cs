@@ -40,7 +40,9 @@ public sealed class LostDirectoryTests
             await hosts.AddAsync(3, 0);
         }
 
-        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() => hosts[3].RemoveMemberAsync(2).WaitAsync(TestLimits.Hang));
+        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() =>
+            hosts[3].RemoveMemberAsync(2).WaitAsync(TestLimits.Hang)
+        );
         Assert.Contains($"returned as member {hosts[2].Id}.", error.Message, StringComparison.Ordinal);
 
         hosts.Kill(1);
@@ -89,7 +91,11 @@ public sealed class LostDirectoryTests
 
         Assert.Single(messages[1..].Distinct());
         Assert.Contains("First start the programs of the members 4, which can have later entries.", messages[1], StringComparison.Ordinal);
-        Assert.Contains("start the program of member 3, which has the latest state, with ForceNewGroup = \"", messages[1], StringComparison.Ordinal);
+        Assert.Contains(
+            "start the program of member 3, which has the latest state, with ForceNewGroup = \"",
+            messages[1],
+            StringComparison.Ordinal
+        );
         hosts.RequestTimeout = TestLimits.Hang;
         for (ulong id = 1; id <= 3; id++)
         {
@@ -119,7 +125,9 @@ public sealed class LostDirectoryTests
         await hosts.StartAsync(1, 1);
 
         Assert.Equal(2, await hosts.AddAsync(1, 1));
-        Assert.Single(hosts.Problems, p => p.Contains($"{log}: the last 8 bytes are incomplete and were removed", StringComparison.Ordinal));
+        Assert.Single(hosts.Problems, p =>
+            p.Contains($"{log}: the last 8 bytes are incomplete and were removed", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -135,8 +143,9 @@ public sealed class LostDirectoryTests
         await hosts.StartAsync(1, 1);
         await hosts.AddAsync(1, 7);
         await hosts.StartAsync(2, 1, 2);
-        await Eventually.TrueAsync(
-            () => hosts.Problems.Any(static p => p.Contains("have different histories of the group 'counter'", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() =>
+            hosts.Problems.Any(static p => p.Contains("have different histories of the group 'counter'", StringComparison.Ordinal))
+        );
 
         Assert.Equal(7, await hosts.ReadAsync(1));
         Assert.Equal(0UL, hosts[2].Leader);

@@ -16,17 +16,24 @@ public sealed class RaftGroupErrorTests : IDisposable
     public async Task Group_WithoutAMajority_NamesTheUnreachableMembers()
     {
         string[] addresses = [.. Enumerable.Range(0, 3).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];
-        RaftGroup Create(ulong id, ILogger? log) => new(
-            "votes",
-            new RaftGroupOptions
-            {
-                Id = id,
-                Directory = Path.Combine(_home, $"{id}"),
-                Members = Enumerable.Range(0, 3).ToDictionary(static i => (ulong)i + 1, i => addresses[i]),
-                RequestTimeout = TimeSpan.FromMilliseconds(50),
-            },
-            new Counter(), log);
-        await using (RaftGroup first = Create(1, null), second = Create(2, null), third = Create(3, null))
+        RaftGroup Create(ulong id, ILogger? log) =>
+            new(
+                "votes",
+                new RaftGroupOptions
+                {
+                    Id = id,
+                    Directory = Path.Combine(_home, $"{id}"),
+                    Members = Enumerable.Range(0, 3).ToDictionary(static i => (ulong)i + 1, i => addresses[i]),
+                    RequestTimeout = TimeSpan.FromMilliseconds(50),
+                },
+                new Counter(),
+                log
+            );
+        await using (
+            RaftGroup first = Create(1, null),
+                second = Create(2, null),
+                third = Create(3, null)
+        )
         {
             // The first start needs all members.
             await first.StartAsync();
@@ -96,13 +103,9 @@ public sealed class RaftGroupErrorTests : IDisposable
     {
         protected override byte[] Apply(ReadOnlySpan<byte> command) => throw new RaftStateException("this member lost entries");
 
-        protected override void WriteSnapshot(Stream output)
-        {
-        }
+        protected override void WriteSnapshot(Stream output) { }
 
-        protected override void ReadSnapshot(Stream input)
-        {
-        }
+        protected override void ReadSnapshot(Stream input) { }
     }
 
     private sealed class EventLog : ILogger
@@ -115,7 +118,11 @@ public sealed class RaftGroupErrorTests : IDisposable
         public bool IsEnabled(LogLevel logLevel) => true;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Events.Enqueue((eventId.Id, formatter(state, exception)));
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Events.Enqueue((eventId.Id, formatter(state, exception)));
     }
 }

@@ -21,7 +21,9 @@ public sealed class RaftGroupOptionsTests : IDisposable
             await group.StartAsync();
             Assert.Equal(i, BitConverter.ToInt64(await group.ProposeAsync(BitConverter.GetBytes(1L)).WaitAsync(TestLimits.Hang)));
             Assert.True(group.IsLeader);
-            InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => group.AddMemberAsync(2, "127.0.0.1:1"));
+            InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+                group.AddMemberAsync(2, "127.0.0.1:1")
+            );
             Assert.Contains("Members[1]", error.Message, StringComparison.Ordinal);
             await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(ReadOnlyMemory<byte>.Empty));
             await Assert.ThrowsAsync<InvalidOperationException>(() => group.RemoveMemberAsync(1).WaitAsync(TestLimits.Hang));
@@ -51,7 +53,8 @@ public sealed class RaftGroupOptionsTests : IDisposable
         using IHost host = builder.Build();
         await host.StartAsync();
 
-        RaftGroup a = host.Services.GetRequiredKeyedService<RaftGroup>("a"), b = host.Services.GetRequiredKeyedService<RaftGroup>("b");
+        RaftGroup a = host.Services.GetRequiredKeyedService<RaftGroup>("a"),
+            b = host.Services.GetRequiredKeyedService<RaftGroup>("b");
         await a.ProposeAsync(BitConverter.GetBytes(7L)).WaitAsync(TestLimits.Hang);
 
         Assert.Equal(7, await a.ReadAsync((Counter counter) => counter.Value).WaitAsync(TestLimits.Hang));
@@ -60,21 +63,25 @@ public sealed class RaftGroupOptionsTests : IDisposable
         InvalidOperationException several = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<RaftGroup>);
         Assert.Contains("There are 2 Raft groups: a, b.", several.Message, StringComparison.Ordinal);
         await host.StopAsync();
-        Assert.Equal(RaftErrorCode.Stopped, (await Assert.ThrowsAsync<RaftException>(() => a.ProposeAsync(new byte[8]).WaitAsync(TestLimits.Hang))).Code);
+        Assert.Equal(
+            RaftErrorCode.Stopped,
+            (await Assert.ThrowsAsync<RaftException>(() => a.ProposeAsync(new byte[8]).WaitAsync(TestLimits.Hang))).Code
+        );
     }
 
     [Fact]
     public async Task Host_WithWrongOptions_DoesNotStart_AndNamesThemAll()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddRaftGroup("billing", o => o.Members = new() { [2] = "here", [3] = "10.0.0.3:7001" })
-            .AddStateMachine<Counter>();
+        builder.Services.AddRaftGroup("billing", o => o.Members = new() { [2] = "here", [3] = "10.0.0.3:7001" }).AddStateMachine<Counter>();
         using IHost host = builder.Build();
 
         OptionsValidationException error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
 
         Assert.StartsWith("The Raft group 'billing' cannot start.", error.Message, StringComparison.Ordinal);
-        foreach (string part in (string[])["Directory is not set", "Members must contain the address of this member", "'here' is not an address"])
+        foreach (
+            string part in (string[])["Directory is not set", "Members must contain the address of this member", "'here' is not an address"]
+        )
         {
             Assert.Contains(part, error.Message, StringComparison.Ordinal);
         }
@@ -97,7 +104,11 @@ public sealed class RaftGroupOptionsTests : IDisposable
     {
         string address = $"127.0.0.1:{TestPorts.Take()}";
         RaftGroupOptions Options(string folder) =>
-            new() { Directory = Path.Combine(_home, folder), Members = new() { [1] = address } };
+            new()
+            {
+                Directory = Path.Combine(_home, folder),
+                Members = new() { [1] = address },
+            };
         await using var first = new RaftGroup("a", Options("1"), new Counter());
         await using var second = new RaftGroup("b", Options("2"), new Counter());
         await first.StartAsync();

@@ -96,8 +96,9 @@ public sealed class RaftGroupTests
 
         // A repeated call is harmless. The id can never return.
         await hosts[left[0]].RemoveMemberAsync(removed).WaitAsync(TestLimits.Hang);
-        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(
-            () => hosts[left[0]].AddMemberAsync(removed, "127.0.0.1:1").WaitAsync(TestLimits.Hang));
+        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() =>
+            hosts[left[0]].AddMemberAsync(removed, "127.0.0.1:1").WaitAsync(TestLimits.Hang)
+        );
         Assert.Contains("must not be used again", error.Message, StringComparison.Ordinal);
     }
 
@@ -139,8 +140,7 @@ public sealed class RaftGroupTests
         {
             // At first, there may be no leader.
             error = await Assert.ThrowsAsync<RaftException>(() => hosts[1].RemoveMemberAsync(2).WaitAsync(TestLimits.Hang));
-        }
-        while (error.Code != RaftErrorCode.ChangeNotAllowed);
+        } while (error.Code != RaftErrorCode.ChangeNotAllowed);
 
         Assert.Equal(2, await hosts.AddAsync(2, 1));
     }

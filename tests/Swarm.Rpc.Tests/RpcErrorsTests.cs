@@ -24,9 +24,12 @@ public sealed class RpcErrorsTests
     [InlineData(true, StatusCode.Unavailable)]
     public void ToSwarmException_ServerClosedTheConnectionGracefully_ExplainsIt(bool isSending, StatusCode status)
     {
-        var cause = new HttpRequestException("raw", isSending
-            ? new ObjectDisposedException("SslStream")
-            : new HttpProtocolException(0, "The HTTP/2 server closed the connection. HTTP/2 error code 'NO_ERROR' (0x0).", null));
+        var cause = new HttpRequestException(
+            "raw",
+            isSending
+                ? new ObjectDisposedException("SslStream")
+                : new HttpProtocolException(0, "The HTTP/2 server closed the connection. HTTP/2 error code 'NO_ERROR' (0x0).", null)
+        );
         SwarmException error = RpcErrors.ToSwarmException(new RpcException(new Status(status, "Error starting gRPC call. raw", cause)));
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
         Assert.Contains("changing its role", error.Message, StringComparison.Ordinal);
@@ -45,10 +48,16 @@ public sealed class RpcErrorsTests
     [Fact]
     public void ToRpcException_LongArguments_AreNotSent()
     {
-        var error = new SwarmException(SwarmErrorCode.InvalidArgument, "the name is too long") { Reason = "name", Arguments = [new string('x', 5000)] };
+        var error = new SwarmException(SwarmErrorCode.InvalidArgument, "the name is too long")
+        {
+            Reason = "name",
+            Arguments = [new string('x', 5000)],
+        };
         RpcException sent = RpcErrors.ToRpcException(error);
 
-        SwarmException received = RpcErrors.ToSwarmException(new RpcException(new Status(sent.StatusCode, sent.Status.Detail), sent.Trailers));
+        SwarmException received = RpcErrors.ToSwarmException(
+            new RpcException(new Status(sent.StatusCode, sent.Status.Detail), sent.Trailers)
+        );
 
         Assert.Equal((error.Code, error.Message), (received.Code, received.Message));
         Assert.Null(received.Reason);

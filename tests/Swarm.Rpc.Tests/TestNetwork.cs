@@ -37,7 +37,8 @@ internal sealed class TestNetwork
         Credentials = new NodeCredentialsSource(Issue("m1", NodeRole.Manager));
     }
 
-    public FakeTimeProvider Clock { get; } = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero)) { AutoAdvanceAmount = TimeSpan.Zero };
+    public FakeTimeProvider Clock { get; } =
+        new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero)) { AutoAdvanceAmount = TimeSpan.Zero };
 
     public SimulatedCertificateIssuer Issuer { get; }
 
@@ -67,7 +68,9 @@ internal sealed class TestNetwork
         ServerHost.Listen(address, [Service()], Credentials, ServerMailbox, WithRoles(options ?? new InMemoryListenOptions()));
 
     public IRpcConnection Connect(RpcTrust? trust = null, string address = Address, string name = SwarmRoleNames.Manager) =>
-        ClientHost.CreateConnector(trust ?? RpcTrust.Mutual(new NodeCredentialsSource(Issue("m2", NodeRole.Manager)))).Connect(address, name);
+        ClientHost
+            .CreateConnector(trust ?? RpcTrust.Mutual(new NodeCredentialsSource(Issue("m2", NodeRole.Manager))))
+            .Connect(address, name);
 
     /// <summary>Starts work in the client's mailbox and runs all mailboxes until no work is left.</summary>
     public Task<T> Run<T>(Func<Task<T>> work)
@@ -107,75 +110,82 @@ internal sealed class TestNetwork
         return options;
     }
 
-    private ServerServiceDefinition Service() => ServerServiceDefinition.CreateBuilder()
-        .AddMethod(Unary, async (request, context) =>
-        {
-            CheckHere();
-            ICallerIdentity caller = context.GetCaller();
-            Seen.Add($"{request} from {caller.Role} {caller.NodeId} {caller.IsLocal}");
-            context.ResponseTrailers.Add("seen", "yes");
-            switch (request)
-            {
-                case "refuse":
-                    throw new SwarmException(SwarmErrorCode.OutOfSequence, "update out of sequence");
-                case "defect":
-                    throw new InvalidDataException("secret detail");
-                case "wait":
-                    context.CancellationToken.Register(() =>
-                    {
-                        Seen.Add("cancelled");
-                        Gate.TrySetCanceled();
-                    });
-                    await Gate.Task;
-                    break;
-                case "headers":
-                    await context.WriteResponseHeadersAsync([new Metadata.Entry("answer", context.RequestHeaders.GetValue("question")!)]);
-                    break;
-            }
-
-            CheckHere();
-            return request + "!";
-        })
-        .AddMethod(Client, async (IAsyncStreamReader<string> requests, ServerCallContext _) =>
-        {
-            var all = new List<string>();
-            await foreach (string request in requests.ReadAllAsync())
+    private ServerServiceDefinition Service() =>
+        ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(Unary, async (request, context) =>
             {
                 CheckHere();
-                all.Add(request);
-            }
+                ICallerIdentity caller = context.GetCaller();
+                Seen.Add($"{request} from {caller.Role} {caller.NodeId} {caller.IsLocal}");
+                context.ResponseTrailers.Add("seen", "yes");
+                switch (request)
+                {
+                    case "refuse":
+                        throw new SwarmException(SwarmErrorCode.OutOfSequence, "update out of sequence");
+                    case "defect":
+                        throw new InvalidDataException("secret detail");
+                    case "wait":
+                        context.CancellationToken.Register(() =>
+                        {
+                            Seen.Add("cancelled");
+                            Gate.TrySetCanceled();
+                        });
+                        await Gate.Task;
+                        break;
+                    case "headers":
+                        await context.WriteResponseHeadersAsync([
+                            new Metadata.Entry("answer", context.RequestHeaders.GetValue("question")!),
+                        ]);
+                        break;
+                }
 
-            return string.Join(',', all);
-        })
-        .AddMethod(Server, async (string request, IServerStreamWriter<string> responses, ServerCallContext context) =>
-        {
-            for (int i = 0; i < int.Parse(request, System.Globalization.CultureInfo.InvariantCulture); i++)
-            {
                 CheckHere();
-                await responses.WriteAsync($"{i}");
-                Seen.Add($"wrote {i}");
-            }
-
-            context.Status = new Status(StatusCode.OK, "");
-        })
-        .AddMethod(Duplex, async (IAsyncStreamReader<string> requests, IServerStreamWriter<string> responses, ServerCallContext context) =>
-        {
-            context.CancellationToken.Register(() => Seen.Add("cancelled"));
-            try
+                return request + "!";
+            })
+            .AddMethod(Client, async (IAsyncStreamReader<string> requests, ServerCallContext _) =>
             {
+                var all = new List<string>();
                 await foreach (string request in requests.ReadAllAsync())
                 {
                     CheckHere();
-                    await responses.WriteAsync(request.ToUpperInvariant());
+                    all.Add(request);
                 }
-            }
-            catch (OperationCanceledException)
+
+                return string.Join(',', all);
+            })
+            .AddMethod(Server, async (string request, IServerStreamWriter<string> responses, ServerCallContext context) =>
             {
-                Seen.Add("reader ended");
-                throw;
-            }
-        })
-        .Build();
+                for (int i = 0; i < int.Parse(request, System.Globalization.CultureInfo.InvariantCulture); i++)
+                {
+                    CheckHere();
+                    await responses.WriteAsync($"{i}");
+                    Seen.Add($"wrote {i}");
+                }
+
+                context.Status = new Status(StatusCode.OK, "");
+            })
+            .AddMethod(
+                Duplex,
+                async (IAsyncStreamReader<string> requests, IServerStreamWriter<string> responses, ServerCallContext context) =>
+                {
+                    context.CancellationToken.Register(() => Seen.Add("cancelled"));
+                    try
+                    {
+                        await foreach (string request in requests.ReadAllAsync())
+                        {
+                            CheckHere();
+                            await responses.WriteAsync(request.ToUpperInvariant());
+                        }
+                    }
+                    catch (OperationCanceledException)
+                    {
+                        Seen.Add("reader ended");
+                        throw;
+                    }
+                }
+            )
+            .Build();
 
     // After each await, a service must continue in its mailbox and on the single thread.
     private void CheckHere() => Assert.Same(ServerMailbox, SynchronizationContext.Current);

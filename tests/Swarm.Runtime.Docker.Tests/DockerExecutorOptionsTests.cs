@@ -6,23 +6,24 @@ public sealed class DockerExecutorOptionsTests
     [Fact]
     public void Validate_Defaults_AreFine() => new DockerExecutorOptions().Validate();
 
-    public static TheoryData<string, Action<DockerExecutorOptions>> Wrong => new()
-    {
-        { "Endpoint", o => o.Endpoint = new Uri("ftp://host/") },
-        { "Endpoint", o => o.Endpoint = new Uri("unix:///") },
-        { "CertificateDirectory", o => o.CertificateDirectory = "here" },
-        { "CertificateDirectory", o => (o.CertificateDirectory, o.Endpoint) = ("/certs", new Uri("http://host:2375")) },
-        { "ApiVersion", o => o.ApiVersion = "1.23" },
-        { "ApiVersion", o => o.ApiVersion = "new" },
-        { "PullStallTimeout", o => o.PullStallTimeout = TimeSpan.Zero },
-        { "CallTimeout", o => o.CallTimeout = TimeSpan.FromDays(1) },
-        { "ReconnectDelay", o => o.ReconnectDelay = TimeSpan.Zero },
-        { "StopGracePeriod", o => o.StopGracePeriod = TimeSpan.FromSeconds(-1) },
-        { "SecretsDirectory", o => o.SecretsDirectory = "here" },
-        { "MaxLogLineBytes", o => o.MaxLogLineBytes = 1 },
-        { "MaxConcurrentStarts", o => o.MaxConcurrentStarts = 0 },
-        { "MaxConcurrentPulls", o => o.MaxConcurrentPulls = 0 },
-    };
+    public static TheoryData<string, Action<DockerExecutorOptions>> Wrong =>
+        new()
+        {
+            { "Endpoint", o => o.Endpoint = new Uri("ftp://host/") },
+            { "Endpoint", o => o.Endpoint = new Uri("unix:///") },
+            { "CertificateDirectory", o => o.CertificateDirectory = "here" },
+            { "CertificateDirectory", o => (o.CertificateDirectory, o.Endpoint) = ("/certs", new Uri("http://host:2375")) },
+            { "ApiVersion", o => o.ApiVersion = "1.23" },
+            { "ApiVersion", o => o.ApiVersion = "new" },
+            { "PullStallTimeout", o => o.PullStallTimeout = TimeSpan.Zero },
+            { "CallTimeout", o => o.CallTimeout = TimeSpan.FromDays(1) },
+            { "ReconnectDelay", o => o.ReconnectDelay = TimeSpan.Zero },
+            { "StopGracePeriod", o => o.StopGracePeriod = TimeSpan.FromSeconds(-1) },
+            { "SecretsDirectory", o => o.SecretsDirectory = "here" },
+            { "MaxLogLineBytes", o => o.MaxLogLineBytes = 1 },
+            { "MaxConcurrentStarts", o => o.MaxConcurrentStarts = 0 },
+            { "MaxConcurrentPulls", o => o.MaxConcurrentPulls = 0 },
+        };
 
     [Theory]
     [MemberData(nameof(Wrong))]
@@ -32,6 +33,9 @@ public sealed class DockerExecutorOptionsTests
         change(options);
 
         Assert.Contains(
-            $"DockerExecutorOptions.{name} ", Assert.Throws<ArgumentException>(options.Validate).Message, StringComparison.Ordinal);
+            $"DockerExecutorOptions.{name} ",
+            Assert.Throws<ArgumentException>(options.Validate).Message,
+            StringComparison.Ordinal
+        );
     }
 }

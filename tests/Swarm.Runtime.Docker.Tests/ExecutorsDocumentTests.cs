@@ -23,15 +23,17 @@ public sealed partial class ExecutorsDocumentTests
     }
 
     [Fact]
-    public void Versions_AreThoseThatAreChecked() => Assert.Equal(
-        VersionGates.All.Select(g => $"{g.Feature} {g.Since}"),
-        VersionRow().Matches(ReadmeOf(typeof(DockerExecutor))).Select(m => $"{m.Groups["what"].Value} {m.Groups["version"].Value}"));
+    public void Versions_AreThoseThatAreChecked() =>
+        Assert.Equal(
+            VersionGates.All.Select(g => $"{g.Feature} {g.Since}"),
+            VersionRow().Matches(ReadmeOf(typeof(DockerExecutor))).Select(m => $"{m.Groups["what"].Value} {m.Groups["version"].Value}")
+        );
 
     [Theory]
     [InlineData(typeof(DockerExecutorOptions))]
     [InlineData(typeof(InProcessExecutorOptions))]
-    public void Options_AreAllThere(Type options) => Assert.All(
-        options.GetProperties(), p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal));
+    public void Options_AreAllThere(Type options) =>
+        Assert.All(options.GetProperties(), p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal));
 
     private static string ReadmeOf(Type type) => File.ReadAllText(Path.Combine(Root, "src", type.Assembly.GetName().Name!, "README.md"));
 

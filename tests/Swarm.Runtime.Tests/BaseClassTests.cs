@@ -7,7 +7,11 @@ namespace Swarm.Runtime.Tests;
 
 public sealed class BaseClassTests
 {
-    private static readonly ClusterTask Mine = new() { Id = "t1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "own" } } };
+    private static readonly ClusterTask Mine = new()
+    {
+        Id = "t1",
+        Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "own" } },
+    };
 
     [Fact]
     public async Task Executor_DescribesItsPlugin_AndTakesTasksOfItsKindOnly()
@@ -17,7 +21,11 @@ public sealed class BaseClassTests
         PluginDescription plugin = Assert.Single((await executor.DescribeAsync(TestContext.Current.CancellationToken)).Engine.Plugins);
         Assert.Equal((RuntimePlugins.PluginType, "own"), (plugin.Type, plugin.Name));
         Assert.IsType<OwnController>(executor.CreateController(Mine, NoTaskDependencies.Instance));
-        var container = new ClusterTask { Id = "t2", Spec = new TaskSpec { Container = new ContainerSpec() } };
+        var container = new ClusterTask
+        {
+            Id = "t2",
+            Spec = new TaskSpec { Container = new ContainerSpec() },
+        };
         Assert.False(executor.CanRun(container));
         var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, NoTaskDependencies.Instance));
         Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 needs runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
@@ -62,9 +70,13 @@ public sealed class BaseClassTests
         Assert.Equal(TaskControllerErrorKind.Closed, (await Assert.ThrowsAsync<TaskControllerException>(() => wait)).Kind);
         Func<Task>[] calls =
         [
-            () => controller.UpdateAsync(Mine), () => controller.PrepareAsync(), () => controller.StartAsync(), () => controller.WaitAsync(
-                ),
-            () => controller.ShutdownAsync(), () => controller.TerminateAsync(), () => controller.RemoveAsync(),
+            () => controller.UpdateAsync(Mine),
+            () => controller.PrepareAsync(),
+            () => controller.StartAsync(),
+            () => controller.WaitAsync(),
+            () => controller.ShutdownAsync(),
+            () => controller.TerminateAsync(),
+            () => controller.RemoveAsync(),
         ];
         foreach (Func<Task> call in calls)
         {
@@ -120,9 +132,8 @@ public sealed class BaseClassTests
 
         protected override Task OnStartAsync(CancellationToken stop) => Note("start");
 
-        protected override Task OnWaitAsync(CancellationToken stop) => WaitError is { } error
-            ? Task.FromException(error)
-            : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop);
+        protected override Task OnWaitAsync(CancellationToken stop) =>
+            WaitError is { } error ? Task.FromException(error) : Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, stop);
 
         protected override Task OnShutdownAsync(CancellationToken stop) => Note("shutdown");
 

@@ -10,40 +10,48 @@ public sealed class PlacementPropertyTests
 {
     [Fact]
     public void Place_RandomClusters_DecidesAsTheModelDoes() =>
-        Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12]).Sample((seed, nodeCount, oldCount, taskCount) =>
-        {
-            var cluster = new RandomCluster(seed);
-            Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
-            Action<ClusterTask> oldShape = cluster.Shape();
-            ClusterTask[] old = nodeCount == 0 ? [] :
-                [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
-            if (nodeCount > 0 && cluster.OneIn(2))
-            {
-                // The tasks of one service often fail on this node.
-                string bad = cluster.Pick(nodes).Id;
-                old = [.. old, .. Enumerable.Range(0, 4 + cluster.Next(4)).Select(_ => cluster.Failed(bad, RandomCluster.Services[0]))];
-            }
+        Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Sample(
+                (seed, nodeCount, oldCount, taskCount) =>
+                {
+                    var cluster = new RandomCluster(seed);
+                    Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
+                    Action<ClusterTask> oldShape = cluster.Shape();
+                    ClusterTask[] old =
+                        nodeCount == 0 ? [] : [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
+                    if (nodeCount > 0 && cluster.OneIn(2))
+                    {
+                        // The tasks of one service often fail on this node.
+                        string bad = cluster.Pick(nodes).Id;
+                        old =
+                        [
+                            .. old,
+                            .. Enumerable.Range(0, 4 + cluster.Next(4)).Select(_ => cluster.Failed(bad, RandomCluster.Services[0])),
+                        ];
+                    }
 
-            NodeSet set = Make.Nodes(nodes);
-            foreach (ClusterTask task in old)
-            {
-                set.AddOrUpdateTask(task, Make.Now);
-            }
+                    NodeSet set = Make.Nodes(nodes);
+                    foreach (ClusterTask task in old)
+                    {
+                        set.AddOrUpdateTask(task, Make.Now);
+                    }
 
-            var model = new Model(nodes, old, Make.Now);
-            var placer = new TaskPlacer(set);
-            Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape()];
+                    var model = new Model(nodes, old, Make.Now);
+                    var placer = new TaskPlacer(set);
+                    Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape()];
 
-            // Each shape is used twice, because the second use can find remembered data.
-            foreach ((string service, Action<ClusterTask> shape) in RandomCluster.Services.Zip([.. shapes, .. shapes]))
-            {
-                List<ClusterTask> group = cluster.Group(service, taskCount, shape);
-                Assert.Equal(model.Place(group), placer.Place(group, Make.Now).Select(Write));
-                Node changed = cluster.Node("n" + cluster.Next(nodeCount + 1));
-                model.Change(changed);
-                set.AddOrUpdateNode(changed);
-            }
-        }, iter: 2000);
+                    // Each shape is used twice, because the second use can find remembered data.
+                    foreach ((string service, Action<ClusterTask> shape) in RandomCluster.Services.Zip([.. shapes, .. shapes]))
+                    {
+                        List<ClusterTask> group = cluster.Group(service, taskCount, shape);
+                        Assert.Equal(model.Place(group), placer.Place(group, Make.Now).Select(Write));
+                        Node changed = cluster.Node("n" + cluster.Next(nodeCount + 1));
+                        model.Change(changed);
+                        set.AddOrUpdateNode(changed);
+                    }
+                },
+                iter: 2000
+            );
 
     [Fact]
     public void Place_ManyDifferentConstraints_KeepsABoundedNumberAndForgetsTheOldest()
@@ -62,64 +70,71 @@ public sealed class PlacementPropertyTests
 
     [Fact]
     public void NodeSet_AfterAnyHistory_EqualsARebuiltSet() =>
-        Gen.Select(Gen.ULong, Gen.Int[1, 120]).Sample((seed, steps) =>
-        {
-            var cluster = new RandomCluster(seed);
-            var set = new NodeSet();
-            var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
-            var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
-            Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape(), cluster.Shape()];
-            for (int step = 0; step < steps; step++)
-            {
-                Step(cluster, set, nodes, tasks, shapes);
-            }
+        Gen.Select(Gen.ULong, Gen.Int[1, 120])
+            .Sample(
+                (seed, steps) =>
+                {
+                    var cluster = new RandomCluster(seed);
+                    var set = new NodeSet();
+                    var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
+                    var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
+                    Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape(), cluster.Shape()];
+                    for (int step = 0; step < steps; step++)
+                    {
+                        Step(cluster, set, nodes, tasks, shapes);
+                    }
 
-            var rebuilt = new NodeSet();
-            foreach (Node node in nodes.Values.Reverse())
-            {
-                rebuilt.AddOrUpdateNode(node);
-            }
+                    var rebuilt = new NodeSet();
+                    foreach (Node node in nodes.Values.Reverse())
+                    {
+                        rebuilt.AddOrUpdateNode(node);
+                    }
 
-            foreach (ClusterTask task in tasks.Values.Reverse())
-            {
-                rebuilt.AddOrUpdateTask(task, Make.Now);
-            }
+                    foreach (ClusterTask task in tasks.Values.Reverse())
+                    {
+                        rebuilt.AddOrUpdateTask(task, Make.Now);
+                    }
 
-            Assert.Equal(Describe(rebuilt), Describe(set));
-        });
+                    Assert.Equal(Describe(rebuilt), Describe(set));
+                }
+            );
 
     [Fact]
     public void Queue_AfterAnyHistory_LeavesNoTaskWaitingThatFitsSomewhere() =>
-        Gen.Select(Gen.ULong, Gen.Int[1, 60]).Sample((seed, steps) =>
-        {
-            var cluster = new RandomCluster(seed);
-            var queue = new PlacementQueue(new PlacementOptions { RefreshesPerRun = 1 });
-            var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
-            var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
-            for (int step = 0; step < steps; step++)
-            {
-                for (int changes = cluster.Next(3); changes >= 0; changes--)
+        Gen.Select(Gen.ULong, Gen.Int[1, 60])
+            .Sample(
+                (seed, steps) =>
                 {
-                    Change(cluster, queue, nodes, tasks, (ulong)((step * 10) + changes));
-                }
+                    var cluster = new RandomCluster(seed);
+                    var queue = new PlacementQueue(new PlacementOptions { RefreshesPerRun = 1 });
+                    var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
+                    var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
+                    for (int step = 0; step < steps; step++)
+                    {
+                        for (int changes = cluster.Next(3); changes >= 0; changes--)
+                        {
+                            Change(cluster, queue, nodes, tasks, (ulong)((step * 10) + changes));
+                        }
 
-                int runs = 0;
-                while (Run(queue, tasks))
-                {
-                    Assert.True(++runs < 100, "the queue does not become idle");
-                }
+                        int runs = 0;
+                        while (Run(queue, tasks))
+                        {
+                            Assert.True(++runs < 100, "the queue does not become idle");
+                        }
 
-                var model = new Model(nodes.Values, tasks.Values, Make.Now);
-                Assert.All(tasks.Values.Where(IsWaiting), task =>
-                {
-                    Assert.All(nodes.Values.Where(n => task.NodeId is "" || task.NodeId == n.Id),
-                        n => Assert.True(model.FirstRejection(task, n) >= 0));
-                    Assert.Equal(task.NodeId is "" ? nodes.Count : 1, queue.ReasonFor(task.Id)!.Counts.Sum(c => c.Nodes));
-                    Assert.Equal(queue.ReasonFor(task.Id)!.Text, task.Status.Err);
-                });
-                Assert.Equal(tasks.Values.Count(IsWaiting), queue.PendingTasks);
-            }
-        });
+                        var model = new Model(nodes.Values, tasks.Values, Make.Now);
+                        Assert.All(tasks.Values.Where(IsWaiting), task =>
+                        {
+                            Assert.All(nodes.Values.Where(n => task.NodeId is "" || task.NodeId == n.Id), n =>
+                                Assert.True(model.FirstRejection(task, n) >= 0)
+                            );
+                            Assert.Equal(task.NodeId is "" ? nodes.Count : 1, queue.ReasonFor(task.Id)!.Counts.Sum(c => c.Nodes));
+                            Assert.Equal(queue.ReasonFor(task.Id)!.Text, task.Status.Err);
+                        });
+                        Assert.Equal(tasks.Values.Count(IsWaiting), queue.PendingTasks);
+                    }
+                }
+            );
 
     private static bool IsWaiting(ClusterTask task) => task.Status.State == TaskState.Pending;
 
@@ -137,8 +152,12 @@ public sealed class PlacementPropertyTests
     }
 
     private static void Change(
-        RandomCluster cluster, PlacementQueue queue, SortedDictionary<string, Node> nodes,
-        SortedDictionary<string, ClusterTask> tasks, ulong version)
+        RandomCluster cluster,
+        PlacementQueue queue,
+        SortedDictionary<string, Node> nodes,
+        SortedDictionary<string, ClusterTask> tasks,
+        ulong version
+    )
     {
         switch (cluster.Next(8))
         {
@@ -178,8 +197,8 @@ public sealed class PlacementPropertyTests
                 }
 
                 // A task stops in two steps: first the desired state changes, then the observed state.
-                changed.Status.State = changed.DesiredState == TaskState.Shutdown || IsWaiting(changed)
-                    ? TaskState.Shutdown : changed.Status.State;
+                changed.Status.State =
+                    changed.DesiredState == TaskState.Shutdown || IsWaiting(changed) ? TaskState.Shutdown : changed.Status.State;
                 changed.DesiredState = TaskState.Shutdown;
                 tasks[changed.Id] = changed;
                 queue.TaskChanged(changed, Make.Now);
@@ -188,8 +207,12 @@ public sealed class PlacementPropertyTests
     }
 
     private static void Step(
-        RandomCluster cluster, NodeSet set, SortedDictionary<string, Node> nodes,
-        SortedDictionary<string, ClusterTask> tasks, Action<ClusterTask>[] shapes)
+        RandomCluster cluster,
+        NodeSet set,
+        SortedDictionary<string, Node> nodes,
+        SortedDictionary<string, ClusterTask> tasks,
+        Action<ClusterTask>[] shapes
+    )
     {
         switch (cluster.Next(6))
         {
@@ -218,16 +241,29 @@ public sealed class PlacementPropertyTests
     }
 
     private static IEnumerable<string> Describe(NodeSet set) =>
-        set.Nodes.Select(n => string.Join(
-            ' ', n.Id, n.IsReady, n.ActiveTasks, n.FreeNanoCpus, n.FreeMemoryBytes,
-            n.FreeGenericResource("gpu"), n.FreeGenericResource("ssd"),
-            n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 80), n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 81), n.HeldTasks,
-            string.Join(',', RandomCluster.Services.Select(n.ActiveTasksOf)),
-            string.Join(',', RandomCluster.Services.Select(s => Contains(set.NodesOf(s), n)))));
+        set.Nodes.Select(n =>
+            string.Join(
+                ' ',
+                n.Id,
+                n.IsReady,
+                n.ActiveTasks,
+                n.FreeNanoCpus,
+                n.FreeMemoryBytes,
+                n.FreeGenericResource("gpu"),
+                n.FreeGenericResource("ssd"),
+                n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 80),
+                n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 81),
+                n.HeldTasks,
+                string.Join(',', RandomCluster.Services.Select(n.ActiveTasksOf)),
+                string.Join(',', RandomCluster.Services.Select(s => Contains(set.NodesOf(s), n)))
+            )
+        );
 
-    private static bool Contains(ServiceNodes nodes, NodeInfo node) => Enumerable.Range(1, nodes.MaxTasks).SelectMany(nodes.With).Contains(node);
+    private static bool Contains(ServiceNodes nodes, NodeInfo node) =>
+        Enumerable.Range(1, nodes.MaxTasks).SelectMany(nodes.With).Contains(node);
 
-    private static string Write(PlacementDecision decision) => decision.Failure is { } why
-        ? $"{decision.Task.Id}: {why.Text.WithoutAmounts()}"
-        : $"{decision.Task.Id} {decision.NodeId} {string.Join(",", decision.Claims)}";
+    private static string Write(PlacementDecision decision) =>
+        decision.Failure is { } why
+            ? $"{decision.Task.Id}: {why.Text.WithoutAmounts()}"
+            : $"{decision.Task.Id} {decision.NodeId} {string.Join(",", decision.Claims)}";
 }

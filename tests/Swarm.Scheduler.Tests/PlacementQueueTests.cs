@@ -41,10 +41,10 @@ public sealed class PlacementQueueTests
         Array.ForEach(pending, t => _queue.TaskChanged(t, Make.Now));
         var placed = new List<(string, string)>();
         Assert.False(_queue.Run(Make.Now, d =>
-        {
-            placed.Add((d.Task.Id, d.NodeId));
-            return PlacementResult.Applied;
-        }));
+            {
+                placed.Add((d.Task.Id, d.NodeId));
+                return PlacementResult.Applied;
+            }));
 
         Assert.Equal(new TaskPlacer(nodes).Place(pending, Make.Now).Select(static d => (d.Task.Id, d.NodeId)), placed);
         Assert.Equal(0, _queue.PendingTasks);
@@ -86,10 +86,10 @@ public sealed class PlacementQueueTests
         _queue.NodeChanged(Make.Node("a", cpus: 2));
         Change(Make.On("a", "first"));
         Change(Make.Pending("t", version: 2, with: t =>
-        {
-            Make.Reserving(2)(t);
-            t.Spec.Placement.MaxReplicas = 1;
-        }));
+            {
+                Make.Reserving(2)(t);
+                t.Spec.Placement.MaxReplicas = 1;
+            }));
         Assert.Equal(["t: no suitable node (max replicas per node limit exceed on 1 node)"], Run());
 
         // Another task uses the required resources. It receives the request to stop, and stops later.

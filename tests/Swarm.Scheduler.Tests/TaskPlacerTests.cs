@@ -80,8 +80,7 @@ public sealed class TaskPlacerTests
     [Fact]
     public void Place_Preferences_EqualisesBranchesNotNodes()
     {
-        NodeSet nodes = Make.Nodes(
-            Zoned("a", "east"), Zoned("b", "east"), Zoned("c", "east"), Zoned("d", "west"), Make.Node("e"));
+        NodeSet nodes = Make.Nodes(Zoned("a", "east"), Zoned("b", "east"), Zoned("c", "east"), Zoned("d", "west"), Make.Node("e"));
 
         Assert.Equal(["e", "a", "d", "e", "b", "d"], Placed(nodes, 6, with: Preferring("node.labels.zone")));
     }
@@ -91,10 +90,10 @@ public sealed class TaskPlacerTests
     {
         NodeSet nodes = Make.Nodes(Zoned("a", "east", cpus: 1), Zoned("b", "west", cpus: 3));
         Assert.Equal(["a", "b", "b", "b"], Placed(nodes, 5, with: t =>
-        {
-            Preferring("node.labels.zone")(t);
-            Make.Reserving(1)(t);
-        }));
+            {
+                Preferring("node.labels.zone")(t);
+                Make.Reserving(1)(t);
+            }));
     }
 
     [Fact]
@@ -102,17 +101,31 @@ public sealed class TaskPlacerTests
     {
         NodeSet nodes = Make.Nodes(Racked("a", "east", "1"), Racked("b", "east", "2"), Racked("c", "east", "2"), Racked("d", "west", "1"));
 
-        Assert.Equal(["a", "d", "b", "d", "a", "d", "c", "d"],
-            Placed(nodes, 8, with: Preferring("node.labels.zone", "engine.labels.rack")));
+        Assert.Equal(
+            ["a", "d", "b", "d", "a", "d", "c", "d"],
+            Placed(nodes, 8, with: Preferring("node.labels.zone", "engine.labels.rack"))
+        );
     }
 
     [Fact]
     public void Place_NamedResources_AreClaimedByName()
     {
-        NodeSet nodes = Make.Nodes(Make.Node("a", with: n => n.Description.Resources.Generic.AddRange(
-            [Make.Named("gpu", "u1"), Make.Named("gpu", "u2"), Make.Named("gpu", "u3"), Make.Discrete("ssd", 5)])));
-        ClusterTask[] tasks = [.. Enumerable.Range(1, 2).Select(i =>
-            Make.Pending("t" + i, slot: (ulong)i, with: Make.Reserving(0, 0, ("gpu", 2), ("ssd", 1))))];
+        NodeSet nodes = Make.Nodes(
+            Make.Node("a", with: n =>
+                n.Description.Resources.Generic.AddRange([
+                    Make.Named("gpu", "u1"),
+                    Make.Named("gpu", "u2"),
+                    Make.Named("gpu", "u3"),
+                    Make.Discrete("ssd", 5),
+                ])
+            )
+        );
+        ClusterTask[] tasks =
+        [
+            .. Enumerable
+                .Range(1, 2)
+                .Select(i => Make.Pending("t" + i, slot: (ulong)i, with: Make.Reserving(0, 0, ("gpu", 2), ("ssd", 1)))),
+        ];
 
         IReadOnlyList<PlacementDecision> decisions = new TaskPlacer(nodes).Place(tasks, Make.Now);
 
@@ -125,9 +138,11 @@ public sealed class TaskPlacerTests
     public void Place_NoNodeFits_ExplainsWithCountsLargestFirst()
     {
         NodeSet nodes = Make.Nodes(
-            Make.Node("a", cpus: 1), Make.Node("b", with: n => n.Role = NodeRole.Manager),
+            Make.Node("a", cpus: 1),
+            Make.Node("b", with: n => n.Role = NodeRole.Manager),
             Make.Node("c", with: n => n.Role = NodeRole.Manager),
-            Make.Node("d", with: n => n.Spec.Availability = NodeSpec.Types.Availability.Pause));
+            Make.Node("d", with: n => n.Spec.Availability = NodeSpec.Types.Availability.Pause)
+        );
         ClusterTask task = Make.Pending("t", with: t =>
         {
             Make.Reserving(2)(t);
@@ -138,12 +153,14 @@ public sealed class TaskPlacerTests
 
         Assert.Equal("", decision.NodeId);
         Assert.Equal(
-            "no suitable node (scheduling constraints not satisfied on 2 nodes; " +
-            "1 node not available for new tasks; insufficient resources on 1 node)",
-            decision.Failure?.Text.WithoutAmounts());
+            "no suitable node (scheduling constraints not satisfied on 2 nodes; "
+                + "1 node not available for new tasks; insufficient resources on 1 node)",
+            decision.Failure?.Text.WithoutAmounts()
+        );
         Assert.Equal(
             [(PlacementReason.ConstraintNotMet, 2), (PlacementReason.NodeNotReady, 1), (PlacementReason.InsufficientResources, 1)],
-            decision.Failure!.Counts.Select(c => (c.Reason, c.Nodes)));
+            decision.Failure!.Counts.Select(c => (c.Reason, c.Nodes))
+        );
     }
 
     [Fact]
@@ -163,10 +180,10 @@ public sealed class TaskPlacerTests
         ClusterTask[] tasks = [.. Enumerable.Range(1, 4).Select(i => Make.Pending("t" + i, slot: (ulong)i))];
 
         Assert.Null(new TaskPlacer(nodes).Place(tasks, Make.Now, d =>
-        {
-            seen.Add(d.Task.Id + d.NodeId);
-            return verdicts.Dequeue();
-        }));
+            {
+                seen.Add(d.Task.Id + d.NodeId);
+                return verdicts.Dequeue();
+            }));
 
         Assert.Equal(["t1a", "t2a", "t3b"], seen);
         Assert.Equal([("b", 0), ("a", 1)], nodes.Nodes.Select(n => (n.Id, n.ActiveTasks)));
@@ -197,7 +214,10 @@ public sealed class TaskPlacerTests
     public void Check_TaskWithANode_LooksAtThatNodeAlone(string node, string? rejection)
     {
         NodeSet nodes = Make.Nodes(
-            Make.Node("a"), Make.Node("b", with: n => n.Status.State = NodeStatus.Types.State.Down), Make.Node("c", cpus: 0));
+            Make.Node("a"),
+            Make.Node("b", with: n => n.Status.State = NodeStatus.Types.State.Down),
+            Make.Node("c", cpus: 0)
+        );
         ClusterTask task = Make.On(node, "t", state: TaskState.Pending, with: Make.Reserving(1));
 
         PlacementDecision decision = new TaskPlacer(nodes).Check(task);
@@ -215,8 +235,10 @@ public sealed class TaskPlacerTests
 
         ClusterTask placed = decision.Apply(new Timestamp { Seconds = 5 });
 
-        Assert.Equal(("a", TaskState.Assigned, "", "scheduler assigned task to node", 5L),
-            (placed.NodeId, placed.Status.State, placed.Status.Err, placed.Status.Message, placed.Status.Timestamp.Seconds));
+        Assert.Equal(
+            ("a", TaskState.Assigned, "", "scheduler assigned task to node", 5L),
+            (placed.NodeId, placed.Status.State, placed.Status.Err, placed.Status.Message, placed.Status.Timestamp.Seconds)
+        );
         Assert.Same(task.Spec, placed.Spec);
         Assert.Equal(before, Google.Protobuf.MessageExtensions.ToByteArray(task));
     }
@@ -227,19 +249,30 @@ public sealed class TaskPlacerTests
         Make.Node(id, cpus, with: n => n.Spec.Annotations.Labels.Add("zone", zone));
 
     private static Node Racked(string id, string zone, string rack) => Make.Node(id, with: n =>
-    {
-        n.Spec.Annotations.Labels.Add("zone", zone);
-        n.Description.Engine.Labels.Add("rack", rack);
-    });
+        {
+            n.Spec.Annotations.Labels.Add("zone", zone);
+            n.Description.Engine.Labels.Add("rack", rack);
+        });
 
-    private static Action<ClusterTask> Preferring(params string[] labels) => task => task.Spec.Placement.Preferences.AddRange(
-        labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } }));
+    private static Action<ClusterTask> Preferring(params string[] labels) =>
+        task =>
+            task.Spec.Placement.Preferences.AddRange(
+                labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } })
+            );
 
     private static IEnumerable<string> Placed(
-        NodeSet nodes, int count, string prefix = "t", ulong version = 1, DateTimeOffset? now = null, Action<ClusterTask>? with = null)
+        NodeSet nodes,
+        int count,
+        string prefix = "t",
+        ulong version = 1,
+        DateTimeOffset? now = null,
+        Action<ClusterTask>? with = null
+    )
     {
-        ClusterTask[] tasks = [.. Enumerable.Range(1, count).Select(i =>
-            Make.Pending(prefix + i, slot: (ulong)i, version: version, with: with))];
+        ClusterTask[] tasks =
+        [
+            .. Enumerable.Range(1, count).Select(i => Make.Pending(prefix + i, slot: (ulong)i, version: version, with: with)),
+        ];
         return new TaskPlacer(nodes).Place(tasks, now ?? Make.Now).Where(d => d.Failure is null).Select(d => d.NodeId);
     }
 

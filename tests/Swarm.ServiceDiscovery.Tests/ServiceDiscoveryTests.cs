@@ -135,7 +135,8 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
 
     private async Task<string[]> ResolveAsync(string uri)
     {
-        ServiceEndpointSource found = await _services.GetRequiredService<ServiceEndpointResolver>()
+        ServiceEndpointSource found = await _services
+            .GetRequiredService<ServiceEndpointResolver>()
             .GetEndpointsAsync(uri, TestContext.Current.CancellationToken);
         return [.. found.Endpoints.Select(static e => e.ToString()!)];
     }
@@ -154,8 +155,16 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
             return host switch
             {
                 "responds" => Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK)),
-                "resets" => throw new HttpRequestException(HttpRequestError.Unknown, host, new SocketException((int)SocketError.ConnectionReset)),
-                _ => throw new HttpRequestException(HttpRequestError.ConnectionError, host, new SocketException((int)SocketError.ConnectionRefused)),
+                "resets" => throw new HttpRequestException(
+                    HttpRequestError.Unknown,
+                    host,
+                    new SocketException((int)SocketError.ConnectionReset)
+                ),
+                _ => throw new HttpRequestException(
+                    HttpRequestError.ConnectionError,
+                    host,
+                    new SocketException((int)SocketError.ConnectionRefused)
+                ),
             };
         }
     }

@@ -78,9 +78,13 @@ public sealed class SwarmEndpointsTests
 
         await manager.CreateAsync(Make.Task("t2", "s2", "n1"));
         await manager.CreateAsync(Make.Task("t3", "s2", "n1", reported: [Make.Port(8003, 8003)]));
-        await Eventually.TrueAsync("there is an endpoint", async () => (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 1);
+        await Eventually.TrueAsync("there is an endpoint", async () =>
+            (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 1
+        );
         await manager.WriteAsync(static tx => tx.Remove<ClusterTask>("t3"));
-        await Eventually.TrueAsync("there is no endpoint", async () => (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 0);
+        await Eventually.TrueAsync("there is no endpoint", async () =>
+            (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 0
+        );
 
         Assert.Equal(2, log.Lines.Count);
         Assert.Matches("its tasks run, but report no port.*ReportPort", log.Lines[1]);
@@ -172,7 +176,12 @@ public sealed class SwarmEndpointsTests
 
         public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Add(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Lines.Add(formatter(state, exception));
     }
 }

@@ -11,8 +11,12 @@ namespace Swarm.Store.Tests;
 public sealed class StoreReaderTests
 {
     private static readonly Gen<ClusterTask> Tasks = Gen.Select(
-        Gen.Int[0, 60], Gen.Int[0, 4], Gen.Int[0, 3], Gen.Int[0, 4],
-        Gen.Bool.Select(b => b ? TaskState.Running : TaskState.Shutdown), Gen.Int[0, 63],
+        Gen.Int[0, 60],
+        Gen.Int[0, 4],
+        Gen.Int[0, 3],
+        Gen.Int[0, 4],
+        Gen.Bool.Select(b => b ? TaskState.Running : TaskState.Shutdown),
+        Gen.Int[0, 63],
         (id, service, slot, node, desired, references) =>
         {
             ClusterTask task = Make.Task($"t{id:00}", $"s{service}", (ulong)slot, node == 0 ? "" : $"n{node}", desired);
@@ -23,47 +27,52 @@ public sealed class StoreReaderTests
             }
 
             return task;
-        });
+        }
+    );
 
     [Fact]
-    public void TaskIndexes_AfterAnyHistory_EqualASearchThroughAll() => Gen.Select(Tasks, Gen.Bool).Array[0, 200].Sample(
-        history =>
-        {
-            var model = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
-            var editor = new RootEditor(StoreRoot.Empty);
-            foreach ((ClusterTask task, bool put) in history)
-            {
-                model.TryGetValue(task.Id, out ClusterTask? old);
-                if (put)
+    public void TaskIndexes_AfterAnyHistory_EqualASearchThroughAll() =>
+        Gen.Select(Tasks, Gen.Bool)
+            .Array[0, 200]
+            .Sample(
+                history =>
                 {
-                    editor.Put(old, task);
-                    model[task.Id] = task;
-                }
-                else if (old is not null)
-                {
-                    editor.Put(old, null);
-                    model.Remove(task.Id);
-                }
-            }
+                    var model = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
+                    var editor = new RootEditor(StoreRoot.Empty);
+                    foreach ((ClusterTask task, bool put) in history)
+                    {
+                        model.TryGetValue(task.Id, out ClusterTask? old);
+                        if (put)
+                        {
+                            editor.Put(old, task);
+                            model[task.Id] = task;
+                        }
+                        else if (old is not null)
+                        {
+                            editor.Put(old, null);
+                            model.Remove(task.Id);
+                        }
+                    }
 
-            var view = new StoreView(1, editor.Freeze());
-            Assert.Equal(model.Values, view.All<ClusterTask>());
-            for (int i = 0; i < 5; i++)
-            {
-                string s = $"s{i}";
-                string n = $"n{i}";
-                Check(t => t.ServiceId == s, view.TasksByService(s));
-                Check(t => t.NodeId == n, view.TasksByNode(n));
-                Check(t => t.ServiceId == "s1" && t.NodeId == n, view.TasksByServiceAndNode("s1", n));
-                Check(t => t.ServiceId == "s1" && t.Slot == (ulong)i, view.TasksBySlot("s1", (ulong)i));
-            }
+                    var view = new StoreView(1, editor.Freeze());
+                    Assert.Equal(model.Values, view.All<ClusterTask>());
+                    for (int i = 0; i < 5; i++)
+                    {
+                        string s = $"s{i}";
+                        string n = $"n{i}";
+                        Check(t => t.ServiceId == s, view.TasksByService(s));
+                        Check(t => t.NodeId == n, view.TasksByNode(n));
+                        Check(t => t.ServiceId == "s1" && t.NodeId == n, view.TasksByServiceAndNode("s1", n));
+                        Check(t => t.ServiceId == "s1" && t.Slot == (ulong)i, view.TasksBySlot("s1", (ulong)i));
+                    }
 
-            Check(t => t.Id.StartsWith("t1", StringComparison.Ordinal), view.ByIdPrefix<ClusterTask>("t1"));
+                    Check(t => t.Id.StartsWith("t1", StringComparison.Ordinal), view.ByIdPrefix<ClusterTask>("t1"));
 
-            void Check(Func<ClusterTask, bool> desired, IEnumerable<ClusterTask> found) =>
-                Assert.Equal(model.Values.Where(desired), found.OrderBy(t => t.Id, StringComparer.Ordinal));
-        },
-        iter: 150);
+                    void Check(Func<ClusterTask, bool> desired, IEnumerable<ClusterTask> found) =>
+                        Assert.Equal(model.Values.Where(desired), found.OrderBy(t => t.Id, StringComparer.Ordinal));
+                },
+                iter: 150
+            );
 
     [Fact]
     public void ByIdPrefix_RepeatedInOneState_FindsTheObjectsOfThisState()
@@ -101,13 +110,26 @@ public sealed class StoreReaderTests
         var editor = new RootEditor(StoreRoot.Empty);
         Service service = Make.Service("s", "web");
         service.Spec.Task = Spec(63);
-        service.Spec.Endpoint = new EndpointSpec { Ports = { new PortConfig { PublishedPort = 80 }, new PortConfig { TargetPort = 81 } } };
+        service.Spec.Endpoint = new EndpointSpec
+        {
+            Ports =
+            {
+                new PortConfig { PublishedPort = 80 },
+                new PortConfig { TargetPort = 81 },
+            },
+        };
         editor.Put(null, service);
-        Node node = new() { Id = "n", Role = NodeRole.Worker, Spec = new() { Membership = NodeSpec.Types.Membership.Accepted } };
+        Node node = new()
+        {
+            Id = "n",
+            Role = NodeRole.Worker,
+            Spec = new() { Membership = NodeSpec.Types.Membership.Accepted },
+        };
         editor.Put(null, node);
         var before = new StoreView(1, editor.Freeze());
         editor.Put(service, Make.Service("s", "web"));
-        Node named = node.WithRole(NodeRole.Manager).WithDescription(new NodeDescription { Hostname = "Host-1" })
+        Node named = node.WithRole(NodeRole.Manager)
+            .WithDescription(new NodeDescription { Hostname = "Host-1" })
             .WithSpec(new NodeSpec { Membership = NodeSpec.Types.Membership.Pending });
         editor.Put(node, named);
         var after = new StoreView(2, editor.Freeze());

@@ -11,10 +11,16 @@ public sealed class StoreRulesTests
     private readonly WriterWorld _world = new(proposer: log => new LocalProposer(log));
 
     public static TheoryData<ObjectKind> UniqueKinds =>
-    [
-        ObjectKind.Service, ObjectKind.Network, ObjectKind.Cluster, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Resource,
-        ObjectKind.Extension, ObjectKind.Volume,
-    ];
+        [
+            ObjectKind.Service,
+            ObjectKind.Network,
+            ObjectKind.Cluster,
+            ObjectKind.Secret,
+            ObjectKind.Config,
+            ObjectKind.Resource,
+            ObjectKind.Extension,
+            ObjectKind.Volume,
+        ];
 
     [Theory]
     [MemberData(nameof(UniqueKinds))]
@@ -83,20 +89,21 @@ public sealed class StoreRulesTests
     }
 
     [Fact]
-    public void Update_OlderObjectOfTheSameEntry_IsOutOfSequence() => Do(tx =>
-    {
-        tx.Create(Make.Service("a", "one"));
-        Service first = tx.Get<Service>("a")!;
-        tx.Update(first.WithPendingDelete(true));
-        Assert.Equal(tx.EntryIndex, first.Meta.Version.Index);
-        Assert.Equal(
-            SwarmErrorCode.OutOfSequence,
-            Assert.Throws<SwarmException>(() => tx.Update(first.WithSpecVersion(new() { Index = 7 }))).Code);
-    });
+    public void Update_OlderObjectOfTheSameEntry_IsOutOfSequence() =>
+        Do(tx =>
+        {
+            tx.Create(Make.Service("a", "one"));
+            Service first = tx.Get<Service>("a")!;
+            tx.Update(first.WithPendingDelete(true));
+            Assert.Equal(tx.EntryIndex, first.Meta.Version.Index);
+            Assert.Equal(
+                SwarmErrorCode.OutOfSequence,
+                Assert.Throws<SwarmException>(() => tx.Update(first.WithSpecVersion(new() { Index = 7 }))).Code
+            );
+        });
 
     [Fact]
-    public void Update_Unknown_IsNotFound() =>
-        Assert.Equal(SwarmErrorCode.NotFound, Fails(tx => tx.Update(Make.Service("a", "one"))).Code);
+    public void Update_Unknown_IsNotFound() => Assert.Equal(SwarmErrorCode.NotFound, Fails(tx => tx.Update(Make.Service("a", "one"))).Code);
 
     [Fact]
     public void Remove_Unknown_IsNotFound() => Assert.Equal(SwarmErrorCode.NotFound, Fails(tx => tx.Remove<Service>("a")).Code);
@@ -135,7 +142,8 @@ public sealed class StoreRulesTests
         Assert.Equal(SwarmErrorCode.FailedPrecondition, Fails(tx => tx.Remove<Extension>("x")).Code);
         Assert.Equal(
             SwarmErrorCode.FailedPrecondition,
-            Fails(tx => tx.Update(tx.Get<Extension>("x")!.WithAnnotations(new Annotations { Name = "other" }))).Code);
+            Fails(tx => tx.Update(tx.Get<Extension>("x")!.WithAnnotations(new Annotations { Name = "other" }))).Code
+        );
         Do(tx => tx.Update(tx.Get<Extension>("x")!.WithDescription("text")));
         Do(tx => tx.Remove<Resource>("r"));
         Do(tx => tx.Remove<Extension>("x"));

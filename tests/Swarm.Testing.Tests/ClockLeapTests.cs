@@ -25,7 +25,10 @@ public sealed class ClockLeapTests
         ClusterTask[] before = [.. cluster.State.All<ClusterTask>()];
         Assert.True(cluster.Workload.Fail(before[0].Id));
         await cluster.WaitUntilAsync(
-            "the manager knows the failure", s => s.Get<ClusterTask>(before[0].Id)!.Status.State == TaskState.Failed, TimeSpan.FromSeconds(2));
+            "the manager knows the failure",
+            s => s.Get<ClusterTask>(before[0].Id)!.Status.State == TaskState.Failed,
+            TimeSpan.FromSeconds(2)
+        );
 
         _machine.Leap(TimeSpan.FromHours(hours));
 

@@ -74,24 +74,28 @@ public sealed class ConfigureNodeTests
     [Fact]
     public async Task StartAsync_ProgramThatIsNotValid_ThrowsItsError()
     {
-        ArgumentException e = await Assert.ThrowsAsync<ArgumentException>(
-            () => StartAsync(static node => node.AddWork<Reporter>("reporter").AddWork<Reporter>("reporter")));
+        ArgumentException e = await Assert.ThrowsAsync<ArgumentException>(() =>
+            StartAsync(static node => node.AddWork<Reporter>("reporter").AddWork<Reporter>("reporter"))
+        );
 
         Assert.Contains("'reporter' is already registered", e.Message, StringComparison.Ordinal);
     }
 
-    private Task<TestCluster> StartAsync(Action<ISwarmBuilder> configure) => TestCluster.StartAsync(new TestClusterOptions
-    {
-        Managers = 3,
-        Workers = 0,
-        Time = new FakeTimeProvider(),
-        ConfigureNode = node =>
-        {
-            // The nodes start in the order of their names.
-            node.Services.AddSingleton(new Reports($"node-{++_programs}", _reports.Writer));
-            configure(node);
-        },
-    });
+    private Task<TestCluster> StartAsync(Action<ISwarmBuilder> configure) =>
+        TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = 3,
+                Workers = 0,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node =>
+                {
+                    // The nodes start in the order of their names.
+                    node.Services.AddSingleton(new Reports($"node-{++_programs}", _reports.Writer));
+                    configure(node);
+                },
+            }
+        );
 
     private async Task<string[]> ReadAsync(int count)
     {

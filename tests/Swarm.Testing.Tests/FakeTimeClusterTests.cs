@@ -25,11 +25,15 @@ public sealed class FakeTimeClusterTests
     public async Task ConvergeAsync_TaskThatWaitsAnHourForItsRestart_LetsTheHourPass()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Time = _time });
-        await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", 3, s => s.Task.Restart = new RestartPolicy
-        {
-            Condition = RestartPolicy.Types.RestartCondition.Any,
-            Delay = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromHours(1)),
-        }));
+        await cluster.Client.Services.CreateAsync(
+            TestWorkload.Service("web", 3, s =>
+                s.Task.Restart = new RestartPolicy
+                {
+                    Condition = RestartPolicy.Types.RestartCondition.Any,
+                    Delay = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromHours(1)),
+                }
+            )
+        );
         await cluster.ConvergeAsync();
         DateTimeOffset failed = _time.GetUtcNow();
         Assert.True(cluster.Workload.Fail(cluster.Workload.Running[0].TaskId));
@@ -48,7 +52,9 @@ public sealed class FakeTimeClusterTests
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Time = _time });
         DateTimeOffset start = _time.GetUtcNow();
 
-        TimeoutException e = await Assert.ThrowsAsync<TimeoutException>(() => cluster.WaitUntilAsync("pigs fly", _ => false, TimeSpan.FromMinutes(1)));
+        TimeoutException e = await Assert.ThrowsAsync<TimeoutException>(() =>
+            cluster.WaitUntilAsync("pigs fly", _ => false, TimeSpan.FromMinutes(1))
+        );
 
         Assert.StartsWith("This did not happen within 00:01:00: pigs fly", e.Message, StringComparison.Ordinal);
         Assert.Equal(TimeSpan.FromMinutes(1), _time.GetUtcNow() - start);
@@ -59,7 +65,8 @@ public sealed class FakeTimeClusterTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Time = _time });
         await cluster.Client.Services.CreateAsync(
-            TestWorkload.Service("web", 2, s => s.Task.Placement = new Placement { Constraints = { "node.labels.disk==ssd" } }));
+            TestWorkload.Service("web", 2, s => s.Task.Placement = new Placement { Constraints = { "node.labels.disk==ssd" } })
+        );
 
         TimeoutException e = await Assert.ThrowsAsync<TimeoutException>(() => cluster.ConvergeAsync(TimeSpan.FromMinutes(1)));
 
@@ -91,8 +98,9 @@ public sealed class FakeTimeClusterTests
         Assert.Equal(lost, cluster.State.TasksByNode(silent.Id).Select(t => t.Id));
 
         cluster.Isolate(silent);
-        TimeSpan took = await WaitUntilAsync(
-            cluster, TimeSpan.FromMinutes(1), s => s.Get<Node>(silent.Id)!.Status.State == NodeStatus.Types.State.Down);
+        TimeSpan took = await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s =>
+            s.Get<Node>(silent.Id)!.Status.State == NodeStatus.Types.State.Down
+        );
 
         // The timeout is three heartbeat periods of 5 s after the last heartbeat. Each period varies by 10 %.
         Assert.InRange(took, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(17));
@@ -101,10 +109,10 @@ public sealed class FakeTimeClusterTests
         Assert.DoesNotContain(Elsewhere(cluster.State, silent.Id), t => lost.Contains(t.Id));
 
         cluster.Heal();
-        await WaitUntilAsync(
-            cluster,
-            TimeSpan.FromMinutes(5),
-            s => s.Get<Node>(silent.Id)!.Status.State == NodeStatus.Types.State.Ready && ClusterInvariants.FindDifference(s, cluster.Workload) is null);
+        await WaitUntilAsync(cluster, TimeSpan.FromMinutes(5), s =>
+            s.Get<Node>(silent.Id)!.Status.State == NodeStatus.Types.State.Ready
+            && ClusterInvariants.FindDifference(s, cluster.Workload) is null
+        );
         Assert.DoesNotContain(cluster.Workload.Running, t => lost.Contains(t.TaskId));
         Assert.Equal(6, cluster.Workload.Running.Count);
     }
@@ -125,8 +133,9 @@ public sealed class FakeTimeClusterTests
 
         DateTimeOffset start = _time.GetUtcNow();
         await cluster.StopAsync(leaving);
-        await WaitUntilAsync(
-            cluster, TimeSpan.FromSeconds(12), s => Elsewhere(s, id).Length == 6 && s.Get<Node>(id)!.Status.State == NodeStatus.Types.State.Down);
+        await WaitUntilAsync(cluster, TimeSpan.FromSeconds(12), s =>
+            Elsewhere(s, id).Length == 6 && s.Get<Node>(id)!.Status.State == NodeStatus.Types.State.Down
+        );
 
         // The manager did not wait for the heartbeat timeout of 15 s.
         Assert.InRange(_time.GetUtcNow() - start, TimeSpan.Zero, TimeSpan.FromSeconds(12));
@@ -135,20 +144,30 @@ public sealed class FakeTimeClusterTests
         while (feed.TryRead(out Store.FeedItem? item))
         {
             Assert.False(item.IsReset);
-            states.AddRange(item.Changes.Select(c => c.New).OfType<Node>().Where(n => n.Id == id).Select(n => $"{n.Status.State} {n.Status.Message}"));
+            states.AddRange(
+                item.Changes.Select(c => c.New).OfType<Node>().Where(n => n.Id == id).Select(n => $"{n.Status.State} {n.Status.Message}")
+            );
             Assert.DoesNotContain(item.Changes.Select(c => c.New).OfType<ClusterTask>(), t => t.NodeId == id && !before.Contains(t.Id));
         }
 
         Assert.Equal(["Disconnected the host is stopping", "Down the host is stopping"], states);
 
         await cluster.StartAsync(leaving);
-        await WaitUntilAsync(cluster, TimeSpan.FromSeconds(30), s => s.Get<Node>(id)!.Status is { State: NodeStatus.Types.State.Ready, Message: "" });
+        await WaitUntilAsync(cluster, TimeSpan.FromSeconds(30), s =>
+            s.Get<Node>(id)!.Status is { State: NodeStatus.Types.State.Ready, Message: "" }
+        );
         await cluster.Client.Services.CreateAsync(TestWorkload.Service("more", 6));
-        await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s => s.All<ClusterTask>().Any(t => t.NodeId == id && t.Status.State == TaskState.Running));
+        await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s =>
+            s.All<ClusterTask>().Any(t => t.NodeId == id && t.Status.State == TaskState.Running)
+        );
     }
 
     private static ClusterTask[] Elsewhere(Store.StoreView state, string not) =>
-        [.. state.All<ClusterTask>().Where(t => t.NodeId != not && t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
+        [
+            .. state
+                .All<ClusterTask>()
+                .Where(t => t.NodeId != not && t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running),
+        ];
 
     private async Task<TimeSpan> WaitUntilAsync(TestCluster cluster, TimeSpan limit, Func<Store.StoreView, bool> condition)
     {

@@ -23,8 +23,11 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     /// <summary>Completed with the error that ended an incomplete archive.</summary>
     public TaskCompletionSource<Exception> Interrupted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public Task<IReadOnlyList<NodeImage>> ListAsync(string? name = null, bool withLayers = false, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<NodeImage>>([.. _names.Where(n => string.IsNullOrEmpty(name) || n == name).Select(Create)]);
+    public Task<IReadOnlyList<NodeImage>> ListAsync(
+        string? name = null,
+        bool withLayers = false,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<NodeImage>>([.. _names.Where(n => string.IsNullOrEmpty(name) || n == name).Select(Create)]);
 
     public async Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken = default)
     {
@@ -64,5 +67,11 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "this executor runs no tasks");
 
-    private static NodeImage Create(string name) => new() { Id = "sha256:1", Names = { name }, Size = 1024 };
+    private static NodeImage Create(string name) =>
+        new()
+        {
+            Id = "sha256:1",
+            Names = { name },
+            Size = 1024,
+        };
 }

@@ -23,15 +23,18 @@ public sealed class NodeImagesTests : IAsyncLifetime
 
     private TestCluster Cluster => _cluster!;
 
-    public async ValueTask InitializeAsync() => _cluster = await TestCluster.StartAsync(new TestClusterOptions
-    {
-        Managers = 3,
-        Workers = 1,
+    public async ValueTask InitializeAsync() =>
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = 3,
+                Workers = 1,
 
-        // With the real clock, a busy machine can cause an election, which ends the calls.
-        Time = new FakeTimeProvider(),
-        Executors = name => [_executors.GetOrAdd(name, static _ => new ImageExecutor())],
-    });
+                // With the real clock, a busy machine can cause an election, which ends the calls.
+                Time = new FakeTimeProvider(),
+                Executors = name => [_executors.GetOrAdd(name, static _ => new ImageExecutor())],
+            }
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -48,7 +51,9 @@ public sealed class NodeImagesTests : IAsyncLifetime
         using var stream = new MemoryStream(archive);
         var sent = new LastValue();
 
-        NodeImagesResult[] results = await Cluster.Client.Images.LoadAsync(stream, sentBytes: sent, cancellationToken: Cancel).ToArrayAsync(Cancel);
+        NodeImagesResult[] results = await Cluster
+            .Client.Images.LoadAsync(stream, sentBytes: sent, cancellationToken: Cancel)
+            .ToArrayAsync(Cancel);
 
         Assert.Equal(4, results.Select(static r => r.NodeId).Distinct().Count());
         Assert.All(results, static r => Assert.Equal(("", "web:1.4"), (r.Error, Assert.Single(r.Images).Names[0])));
@@ -74,14 +79,19 @@ public sealed class NodeImagesTests : IAsyncLifetime
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         await pipe.Writer.WriteAsync(new byte[100_000], Cancel);
-        Task loading = Cluster.Client.Images.LoadAsync(pipe.Reader.AsStream(), cancellationToken: stop.Token).ToArrayAsync(stop.Token).AsTask();
+        Task loading = Cluster
+            .Client.Images.LoadAsync(pipe.Reader.AsStream(), cancellationToken: stop.Token)
+            .ToArrayAsync(stop.Token)
+            .AsTask();
         await pipe.Writer.WriteAsync(new byte[1_000_000], Cancel);
 
         await stop.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => loading);
         Assert.All(_executors.Values, static e => Assert.Equal("", e.Digest));
-        Assert.Empty((await Cluster.Client.Images.ListAsync(cancellationToken: Cancel).ToArrayAsync(Cancel)).SelectMany(static r => r.Images));
+        Assert.Empty(
+            (await Cluster.Client.Images.ListAsync(cancellationToken: Cancel).ToArrayAsync(Cancel)).SelectMany(static r => r.Images)
+        );
     }
 
     [Fact]
@@ -93,19 +103,23 @@ public sealed class NodeImagesTests : IAsyncLifetime
         string first = loaded[0].NodeId;
 
         NodeImagesResult removed = Assert.Single(
-            await Cluster.Client.Images.RemoveAsync("web:1.4", nodeIds: [first], cancellationToken: Cancel).ToArrayAsync(Cancel));
+            await Cluster.Client.Images.RemoveAsync("web:1.4", nodeIds: [first], cancellationToken: Cancel).ToArrayAsync(Cancel)
+        );
         Assert.Equal((first, "web:1.4"), (removed.NodeId, removed.Images[0].Names[0]));
 
         NodeImagesResult[] left = await Cluster.Client.Images.ListAsync("web:1.4", cancellationToken: Cancel).ToArrayAsync(Cancel);
-        Assert.Equal(loaded.Select(static r => r.NodeId).Where(id => id != first).Order(), left.Where(static r => r.Images.Count == 1)
-            .Select(static r => r.NodeId).Order());
+        Assert.Equal(
+            loaded.Select(static r => r.NodeId).Where(id => id != first).Order(),
+            left.Where(static r => r.Images.Count == 1).Select(static r => r.NodeId).Order()
+        );
     }
 
     [Fact]
     public async Task List_UnknownNode_IsRejected()
     {
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            async () => await Cluster.Client.Images.ListAsync(nodeIds: ["none"], cancellationToken: Cancel).ToArrayAsync(Cancel));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(async () =>
+            await Cluster.Client.Images.ListAsync(nodeIds: ["none"], cancellationToken: Cancel).ToArrayAsync(Cancel)
+        );
 
         Assert.Equal((SwarmErrorCode.NotFound, "node none not found"), (error.Code, error.Message));
     }

@@ -35,7 +35,8 @@ public sealed class ScalingTests
                 "0 4 mailer: 290 for 0 tasks, the target is 50 for each task. This needs 6 tasks, but the step is limited",
                 "4 6 mailer: 290 for 4 tasks, the target is 50 for each task",
             ],
-            history.Scaling.Decisions.Select(static d => $"{d.FromReplicas} {d.ToReplicas} {d.Reason}"));
+            history.Scaling.Decisions.Select(static d => $"{d.FromReplicas} {d.ToReplicas} {d.Reason}")
+        );
         Assert.Single(history.Revisions);
         Assert.True(history.Service is { PreviousSpec: null, UpdateStatus: null });
 
@@ -88,7 +89,10 @@ public sealed class ScalingTests
         await cluster.Client.Services.UpdateAsync("web", static _ => Web().Build());
         Assert.Equal((8UL, true), Scaling(cluster));
 
-        await cluster.Client.Services.UpdateAsync("web", static spec => { spec.Replicated.Replicas = 1; });
+        await cluster.Client.Services.UpdateAsync("web", static spec =>
+        {
+            spec.Replicated.Replicas = 1;
+        });
         await cluster.AdvanceAsync(Window);
         Assert.Equal((1UL, false), Scaling(cluster));
     }
@@ -101,7 +105,9 @@ public sealed class ScalingTests
         await cluster.Client.Services.CreateAsync(Web());
         await RunsAsync(cluster, "web", 2);
         await cluster.Client.Services.UpdateAsync("web", static spec => ServiceBuilder.From(spec).Work("missing").Build());
-        await cluster.WaitUntilAsync("the update is paused", static s => Get(s, "web").UpdateStatus?.State == UpdateStatus.Types.UpdateState.Paused);
+        await cluster.WaitUntilAsync("the update is paused", static s =>
+            Get(s, "web").UpdateStatus?.State == UpdateStatus.Types.UpdateState.Paused
+        );
 
         _queue = 250;
         await cluster.WaitUntilAsync("all slots but one run", static s => Running(s, "web") == 4);
@@ -118,7 +124,9 @@ public sealed class ScalingTests
         _queue = 100;
         await using TestCluster cluster = await StartAsync();
         long memory = cluster.State.All<Node>().Max(static n => n.Description.Resources.MemoryBytes);
-        await cluster.Client.Services.CreateAsync(Web().Change(s => s.Task.Resources = new() { Reservations = new() { MemoryBytes = memory + (1 << 30) } }));
+        await cluster.Client.Services.CreateAsync(
+            Web().Change(s => s.Task.Resources = new() { Reservations = new() { MemoryBytes = memory + (1 << 30) } })
+        );
         await cluster.WaitUntilAsync("there is a problem", static s => Status(s, "web").Problem.Length > 0);
         ScalingStatus first = Status(cluster.State, "web");
 
@@ -197,7 +205,8 @@ public sealed class ScalingTests
     {
         await using TestCluster cluster = await StartAsync();
         (string manager, string worker) = (cluster.Leader.Id, cluster.Nodes[1].Id);
-        ServiceSpec program = Web().Build(), declared = Get(cluster.State, "mailer").Spec;
+        ServiceSpec program = Web().Build(),
+            declared = Get(cluster.State, "mailer").Spec;
         ServiceSpec url = ServiceBuilder.From(declared.Clone()).Label(ScalingSettings.PageLabel, "http://queue/?token").Build();
 
         Assert.Equal((0.0, 900.0, 0.0, 900.0), (Total(worker, program), Total(worker, declared), Total(worker, url), Total(manager, url)));
@@ -206,7 +215,14 @@ public sealed class ScalingTests
         double Total(string node, ServiceSpec spec)
         {
             (var table, ScalingSettings settings) = (new LoadTable(), ScalingSettings.Find(spec)!);
-            var load = new ServiceLoad { Traffic = new() { IsClientWaiting = true }, Values = { new LoadValue { Source = "metric=mailer", Value = 900 } } };
+            var load = new ServiceLoad
+            {
+                Traffic = new() { IsClientWaiting = true },
+                Values =
+                {
+                    new LoadValue { Source = "metric=mailer", Value = 900 },
+                },
+            };
             Assert.Equal(new ServiceTraffic(), table.Add(node, load, spec, settings, cluster.State, default));
             return table.Read(settings.Targets[0], settings, [], 0).Load.Sum;
         }
@@ -233,11 +249,18 @@ public sealed class ScalingTests
         Assert.Equal((1, 11), ScaledReplicas.FindRange(stored));
 
         static ServiceDeclaration Declare(string version, int max) =>
-            new(Web().Replicas(1, max).Build(), ProgramVersion.TryParse(version, out ProgramVersion? parsed) ? parsed : throw new FormatException());
+            new(
+                Web().Replicas(1, max).Build(),
+                ProgramVersion.TryParse(version, out ProgramVersion? parsed) ? parsed : throw new FormatException()
+            );
     }
 
     private static ServiceBuilder Web() =>
-        ServiceBuilder.From(TestWorkload.Service("web", 1)).Replicas(1, 10).ScaleOn("metric=mailer:50").Label(ScalingSettings.WindowLabel, "20s");
+        ServiceBuilder
+            .From(TestWorkload.Service("web", 1))
+            .Replicas(1, 10)
+            .ScaleOn("metric=mailer:50")
+            .Label(ScalingSettings.WindowLabel, "20s");
 
     private static Service Get(StoreView state, string name) => state.GetByName<Service>(name)!;
 
@@ -247,27 +270,43 @@ public sealed class ScalingTests
         (Get(cluster.State, "web").Spec.Replicated.Replicas, ScalingSettings.Find(Get(cluster.State, "web").Spec) is not null);
 
     private static int Running(StoreView state, string name) =>
-        state.TasksByService(Get(state, name).Id).Count(static t => t is { DesiredState: TaskState.Running, Status.State: TaskState.Running });
+        state
+            .TasksByService(Get(state, name).Id)
+            .Count(static t => t is { DesiredState: TaskState.Running, Status.State: TaskState.Running });
 
-    private static Task RunsAsync(TestCluster cluster, string name, int replicas) => cluster.WaitUntilAsync(
-        $"{name} has {replicas} tasks", s => s.GetByName<Service>(name)?.Spec.Replicated.Replicas == (ulong)replicas && Running(s, name) == replicas);
+    private static Task RunsAsync(TestCluster cluster, string name, int replicas) =>
+        cluster.WaitUntilAsync($"{name} has {replicas} tasks", s =>
+            s.GetByName<Service>(name)?.Spec.Replicated.Replicas == (ulong)replicas && Running(s, name) == replicas
+        );
 
-    private static Task<UpdateServiceResponse> UpdateAsync(TestCluster cluster, Service read, ServiceSpec spec) => ApiCalls.CallAsync(
-        new Control.ControlClient(cluster.Client.Invoker).UpdateServiceAsync(new() { ServiceId = read.Id, ServiceVersion = read.Meta.Version, Spec = spec }));
+    private static Task<UpdateServiceResponse> UpdateAsync(TestCluster cluster, Service read, ServiceSpec spec) =>
+        ApiCalls.CallAsync(
+            new Control.ControlClient(cluster.Client.Invoker).UpdateServiceAsync(
+                new()
+                {
+                    ServiceId = read.Id,
+                    ServiceVersion = read.Meta.Version,
+                    Spec = spec,
+                }
+            )
+        );
 
-    private Task<TestCluster> StartAsync(int minReplicas = 1, int managers = 1, int workers = 1) => TestCluster.StartAsync(new TestClusterOptions
-    {
-        Managers = managers,
-        Workers = workers,
-        Time = new FakeTimeProvider(),
-        ConfigureNode = node =>
-        {
-            _balancers.Add(new Balancer());
-            node.Services.AddSingleton<ITrafficSource>(_balancers[^1]);
-            node.AddWork<Mailer>("mailer", minReplicas, configure: static s => s.Label(ScalingSettings.WindowLabel, "20s"))
-                .ScaleOn(() => _queue, perReplica: 50);
-        },
-    });
+    private Task<TestCluster> StartAsync(int minReplicas = 1, int managers = 1, int workers = 1) =>
+        TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = managers,
+                Workers = workers,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node =>
+                {
+                    _balancers.Add(new Balancer());
+                    node.Services.AddSingleton<ITrafficSource>(_balancers[^1]);
+                    node.AddWork<Mailer>("mailer", minReplicas, configure: static s => s.Label(ScalingSettings.WindowLabel, "20s"))
+                        .ScaleOn(() => _queue, perReplica: 50);
+                },
+            }
+        );
 
     private sealed class Mailer : IHostedService
     {
@@ -299,14 +338,21 @@ public sealed class ScalingTests
 
         public void WatchClients(Action onClientWaiting) => _onClientWaiting = onClientWaiting;
 
-        public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
+        public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
+            IReadOnlyList<ScaledService> services,
+            CancellationToken cancellationToken
+        )
         {
             bool isWaiting = Interlocked.Exchange(ref _waiting, 0) == 1;
             string[] waiting = [.. services.Where(_ => isWaiting).Select(static s => s.ServiceId)];
-            IsClosed = Fails ? throw new UncountedClientsException(waiting, new IOException("no response")) : services.Any(static s => s.IsClosed);
+            IsClosed = Fails
+                ? throw new UncountedClientsException(waiting, new IOException("no response"))
+                : services.Any(static s => s.IsClosed);
             WasClosed |= IsClosed;
             var traffic = new ServiceTraffic { OpenConnections = IsClosed ? OpenWhenClosed : Open, IsClientWaiting = isWaiting };
-            return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(services.ToDictionary(static s => s.ServiceId, _ => traffic));
+            return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(
+                services.ToDictionary(static s => s.ServiceId, _ => traffic)
+            );
         }
     }
 }

@@ -36,9 +36,9 @@ public sealed class SecretDriverTests
         await using TestCluster cluster = await StartAsync();
         _vault.Error = "the vault is locked";
         await CreateAsync(cluster);
-        await cluster.WaitUntilAsync(
-            "a task shows the reason",
-            static s => s.All<ClusterTask>().Any(static t => t.Status.Err.Contains("the vault is locked", StringComparison.Ordinal)));
+        await cluster.WaitUntilAsync("a task shows the reason", static s =>
+            s.All<ClusterTask>().Any(static t => t.Status.Err.Contains("the vault is locked", StringComparison.Ordinal))
+        );
         Assert.Empty(_read);
 
         _vault.Error = "";
@@ -50,9 +50,15 @@ public sealed class SecretDriverTests
     private static async Task CreateAsync(TestCluster cluster)
     {
         await cluster.Client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "password" }, Driver = new Driver { Name = "vault" } });
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "password" },
+                Driver = new Driver { Name = "vault" },
+            }
+        );
         await cluster.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password")));
+            Specs.ServiceBuilder.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password"))
+        );
     }
 
     private void AssertData(TestCluster cluster, int tasks)
@@ -62,21 +68,25 @@ public sealed class SecretDriverTests
         Assert.All(running, t => Assert.Equal("for " + t.Id, _read[t.Id]));
     }
 
-    private Task<TestCluster> StartAsync() => TestCluster.StartAsync(new TestClusterOptions
-    {
-        Managers = 3,
-        Workers = 1,
-        Time = new FakeTimeProvider(),
-        ConfigureNode = node =>
-        {
-            node.Services.AddSingleton(_vault);
-            node.AddSecretDriver<VaultDriver>("vault").UseInProcessExecutor(executor => executor.Register("reader", (context, stop) =>
+    private Task<TestCluster> StartAsync() =>
+        TestCluster.StartAsync(
+            new TestClusterOptions
             {
-                _read[context.Task.Id] = Encoding.UTF8.GetString(context.GetSecret("password")!.Value.Span);
-                return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
-            }));
-        },
-    });
+                Managers = 3,
+                Workers = 1,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node =>
+                {
+                    node.Services.AddSingleton(_vault);
+                    node.AddSecretDriver<VaultDriver>("vault")
+                        .UseInProcessExecutor(executor => executor.Register("reader", (context, stop) =>
+                            {
+                                _read[context.Task.Id] = Encoding.UTF8.GetString(context.GetSecret("password")!.Value.Span);
+                                return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+                            }));
+                },
+            }
+        );
 
     private sealed class Vault
     {

@@ -92,17 +92,22 @@ public sealed class SpreadingWorkTests
     // The first host gets all work. Then two hosts join.
     private async Task<TestCluster> StartAsync()
     {
-        TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions
-        {
-            Managers = 1,
-            Workers = 0,
-            Time = new FakeTimeProvider(),
-            ConfigureNode = node =>
+        TestCluster cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
             {
-                node.Services.AddSingleton(new HostProgram(_version, _ledger)).Configure<SwarmNodeOptions>(o => o.Rebalance = _mode);
-                node.AddWork<Copy>("mailer", replicas: 6, _version).AddLeaderOnly<Only>("a").AddLeaderOnly<Only>("b").AddLeaderOnly<Only>("c");
-            },
-        });
+                Managers = 1,
+                Workers = 0,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node =>
+                {
+                    node.Services.AddSingleton(new HostProgram(_version, _ledger)).Configure<SwarmNodeOptions>(o => o.Rebalance = _mode);
+                    node.AddWork<Copy>("mailer", replicas: 6, _version)
+                        .AddLeaderOnly<Only>("a")
+                        .AddLeaderOnly<Only>("b")
+                        .AddLeaderOnly<Only>("c");
+                },
+            }
+        );
         await WaitForAsync(cluster, copies: "6", leases: "3");
         await cluster.AddWorkerAsync();
         await cluster.AddWorkerAsync();

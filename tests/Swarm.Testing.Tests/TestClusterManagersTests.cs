@@ -42,8 +42,7 @@ public sealed class TestClusterManagersTests
         Assert.Equal(1, cluster.Workload.Running.Count(t => t.Node == isolated.Name));
 
         cluster.Heal();
-        await cluster.WaitUntilAsync(
-            "the node is READY", s => s.Get<Node>(isolated.Id)!.Status.State == NodeStatus.Types.State.Ready);
+        await cluster.WaitUntilAsync("the node is READY", s => s.Get<Node>(isolated.Id)!.Status.State == NodeStatus.Types.State.Ready);
         await cluster.ConvergeAsync();
         Assert.Equal(3, cluster.Workload.Running.Count);
     }
@@ -113,9 +112,9 @@ public sealed class TestClusterManagersTests
         await using TestCluster cluster = await StartAsync(managers: 2, workers: 1);
         TestClusterNode worker = cluster.Nodes[2];
         await cluster.Client.Nodes.UpdateAsync(worker.Id, s => s.DesiredRole = NodeRole.Manager);
-        await cluster.WaitUntilAsync(
-            "three managers",
-            _ => cluster.Leader.Node!.Manager!.ManagerStatuses.Members.Count == 3 && worker.Node!.Manager is not null);
+        await cluster.WaitUntilAsync("three managers", _ =>
+            cluster.Leader.Node!.Manager!.ManagerStatuses.Members.Count == 3 && worker.Node!.Manager is not null
+        );
 
         await cluster.KillAsync(cluster.Nodes.First(n => n != worker));
         await cluster.ConvergeAsync();
@@ -129,5 +128,12 @@ public sealed class TestClusterManagersTests
         Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => TestCluster.StartAsync(managers, workers));
 
     private static Task<TestCluster> StartAsync(int managers, int workers) =>
-        TestCluster.StartAsync(new TestClusterOptions { Managers = managers, Workers = workers, Time = new FakeTimeProvider() });
+        TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = managers,
+                Workers = workers,
+                Time = new FakeTimeProvider(),
+            }
+        );
 }

@@ -27,7 +27,9 @@ public sealed class TestClusterTests
         RunningTask victim = cluster.Workload.Running[0];
 
         Assert.True(cluster.Workload.Fail(victim.TaskId));
-        await cluster.WaitUntilAsync("the manager knows the failure", s => s.Get<ClusterTask>(victim.TaskId)?.Status.State == TaskState.Failed);
+        await cluster.WaitUntilAsync("the manager knows the failure", s =>
+            s.Get<ClusterTask>(victim.TaskId)?.Status.State == TaskState.Failed
+        );
         await cluster.ConvergeAsync();
 
         RunningTask replacement = Assert.Single(cluster.Workload.Running, t => t.Slot == victim.Slot);
@@ -39,7 +41,8 @@ public sealed class TestClusterTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 5 });
         Service service = await cluster.Client.Services.CreateAsync(
-            TestWorkload.Service("web", 30, s => s.Task.Placement = new Placement { Constraints = { "node.role==worker" } }));
+            TestWorkload.Service("web", 30, s => s.Task.Placement = new Placement { Constraints = { "node.role==worker" } })
+        );
         await cluster.ConvergeAsync();
         string[] before = Placed(cluster);
         Assert.All(cluster.Workload.Running.GroupBy(t => t.Node), g => Assert.Equal(6, g.Count()));
@@ -49,7 +52,9 @@ public sealed class TestClusterTests
             await cluster.AddWorkerAsync();
         }
 
-        await cluster.WaitUntilAsync("eleven nodes are READY", s => s.All<Node>().Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 11);
+        await cluster.WaitUntilAsync("eleven nodes are READY", s =>
+            s.All<Node>().Count(n => n.Status.State == NodeStatus.Types.State.Ready) == 11
+        );
         Assert.Equal(before, Placed(cluster));
 
         await cluster.Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = 60);
@@ -64,7 +69,8 @@ public sealed class TestClusterTests
         await using TestCluster cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 1 });
         await cluster.Client.Services.CreateAsync(TestWorkload.Service("anywhere", 4));
         await cluster.Client.Services.CreateAsync(
-            TestWorkload.Service("workers", 4, s => s.Task.Placement = new Placement { Constraints = { "node.role == worker" } }));
+            TestWorkload.Service("workers", 4, s => s.Task.Placement = new Placement { Constraints = { "node.role == worker" } })
+        );
         await cluster.ConvergeAsync();
 
         Assert.Equal(2, cluster.Workload.Running.Count(t => t.Node == "node-1"));
@@ -119,8 +125,13 @@ public sealed class TestClusterTests
 
         var nodes = new List<string>();
         using var limit = new CancellationTokenSource(TestLimits.Hang);
-        await foreach (LogMessage line in cluster.Client.Logs.ReadAsync(
-            new LogSelector { ServiceIds = { service.Id } }, new LogSubscriptionOptions(), limit.Token))
+        await foreach (
+            LogMessage line in cluster.Client.Logs.ReadAsync(
+                new LogSelector { ServiceIds = { service.Id } },
+                new LogSubscriptionOptions(),
+                limit.Token
+            )
+        )
         {
             nodes.Add(line.Data.ToStringUtf8().Trim());
         }
@@ -130,11 +141,12 @@ public sealed class TestClusterTests
 
     private static string[] Placed(TestCluster cluster) => [.. cluster.Workload.Running.Select(t => $"{t.TaskId} {t.Node}")];
 
-    private static RestartPolicy Soon() => new()
-    {
-        Condition = RestartPolicy.Types.RestartCondition.Any,
-        Delay = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromMilliseconds(50)),
-    };
+    private static RestartPolicy Soon() =>
+        new()
+        {
+            Condition = RestartPolicy.Types.RestartCondition.Any,
+            Delay = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromMilliseconds(50)),
+        };
 
     private static Task SetAvailabilityAsync(TestCluster cluster, string name, NodeSpec.Types.Availability availability) =>
         cluster.Client.Nodes.UpdateAsync(cluster.Nodes.Single(n => n.Name == name).Id, s => s.Availability = availability);

@@ -12,8 +12,10 @@ public sealed class ConstantsTests
     {
         bool isArm64 = architecture == Architecture.Arm64;
         ProcessorConstants own = isArm64 ? ProcessorConstants.Arm64 : ProcessorConstants.X64;
-        Assert.Equal("", KernelHeaders.FindDifferences(
-            isArm64, [.. KernelHeaders.Constants(typeof(Linux)), .. KernelHeaders.Constants(own)]));
+        Assert.Equal(
+            "",
+            KernelHeaders.FindDifferences(isArm64, [.. KernelHeaders.Constants(typeof(Linux)), .. KernelHeaders.Constants(own)])
+        );
     }
 
     [Fact]
@@ -25,7 +27,9 @@ public sealed class ConstantsTests
     }
 
     [Fact]
-    public void Current_IsThatOfThisProcessor() => Assert.Same(
-        RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? ProcessorConstants.Arm64 : ProcessorConstants.X64,
-        ProcessorConstants.Current);
+    public void Current_IsThatOfThisProcessor() =>
+        Assert.Same(
+            RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? ProcessorConstants.Arm64 : ProcessorConstants.X64,
+            ProcessorConstants.Current
+        );
 }

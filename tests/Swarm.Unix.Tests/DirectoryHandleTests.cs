@@ -54,7 +54,8 @@ public sealed class DirectoryHandleTests : IDisposable
     [Fact]
     public void Delete_LinksToOutside_KeepsTheirTargets()
     {
-        string outside = Path.Combine(_root, "outside"), inner = Path.Combine(_root, "tree", "a", "b", "c");
+        string outside = Path.Combine(_root, "outside"),
+            inner = Path.Combine(_root, "tree", "a", "b", "c");
         Directory.CreateDirectory(outside);
         File.WriteAllText(Path.Combine(outside, "file"), "");
         Directory.CreateDirectory(inner);
@@ -73,10 +74,13 @@ public sealed class DirectoryHandleTests : IDisposable
     [Fact]
     public void Delete_DirectoryIsSwappedForALink_KeepsTheTargetOfTheLink()
     {
-        string outside = Path.Combine(_root, "outside"), tree = Path.Combine(_root, "tree"), link = Path.Combine(_root, "link");
+        string outside = Path.Combine(_root, "outside"),
+            tree = Path.Combine(_root, "tree"),
+            link = Path.Combine(_root, "link");
         Directory.CreateDirectory(outside);
         File.WriteAllText(Path.Combine(outside, "file"), "");
-        byte[] first = LibC.ToCString(tree), second = LibC.ToCString(link);
+        byte[] first = LibC.ToCString(tree),
+            second = LibC.ToCString(link);
         bool stop = false;
         var thread = new Thread(() =>
         {

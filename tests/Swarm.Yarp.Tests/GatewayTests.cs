@@ -17,7 +17,10 @@ public sealed class GatewayTests
         await using GatewayApp gateway = await GatewayApp.StartAsync();
         gateway.Cluster.Put("shop", [(GatewayLabels.Host, "shop.example")], await gateway.AddServerAsync("shop.1"));
         gateway.Cluster.Put(
-            "api", [(GatewayLabels.Path, "/api"), (GatewayLabels.StripPath, "true")], await gateway.AddServerAsync("api.1"));
+            "api",
+            [(GatewayLabels.Path, "/api"), (GatewayLabels.StripPath, "true")],
+            await gateway.AddServerAsync("api.1")
+        );
         gateway.Cluster.Put("other", [("owner", "me")], await gateway.AddServerAsync("other.1"));
         await gateway.UntilAsync("x.example", "/api/items?page=2", "api.1 x.example /items");
 
@@ -141,6 +144,7 @@ public sealed class GatewayTests
                 "service wrong is not published: "
                     + "the label swarm.gateway.path is \"api\": use the first segments of the path, for example /api",
             ],
-            gateway.Log.Warnings.Order(StringComparer.Ordinal));
+            gateway.Log.Warnings.Order(StringComparer.Ordinal)
+        );
     }
 }

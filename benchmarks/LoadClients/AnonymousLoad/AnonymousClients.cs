@@ -23,12 +23,20 @@ internal static class AnonymousClients
         bool ordinary = args.Length > 3 && args[3] == "ordinary";
         using var end = new CancellationTokenSource(TimeSpan.FromSeconds(seconds));
         var counts = new Counts();
-        await Task.WhenAll(Enumerable.Range(0, clients)
-            .Select(n => Task.Run(() => ordinary
-                ? OrdinaryClient.RunAsync(server, counts, end.Token)
-                : Attacker.RunAsync(server, (Attack)(n % 4), counts, end.Token))));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, clients)
+                .Select(n =>
+                    Task.Run(() =>
+                        ordinary
+                            ? OrdinaryClient.RunAsync(server, counts, end.Token)
+                            : Attacker.RunAsync(server, (Attack)(n % 4), counts, end.Token)
+                    )
+                )
+        );
         Console.WriteLine(
-            $"{clients} clients: {counts.Connections:N0} connections, {counts.Requests:N0} requests, {counts.Bytes / 1024 / 1024:N0} MiB sent");
+            $"{clients} clients: {counts.Connections:N0} connections, {counts.Requests:N0} requests, {counts.Bytes / 1024 / 1024:N0} MiB sent"
+        );
         return 0;
     }
 }

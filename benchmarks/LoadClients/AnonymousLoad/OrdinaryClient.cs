@@ -13,10 +13,12 @@ internal static class OrdinaryClient
         while (!end.IsCancellationRequested)
         {
             // Each node has its own connection.
-            using var http = new HttpClient(new SocketsHttpHandler
-            {
-                SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
-            });
+            using var http = new HttpClient(
+                new SocketsHttpHandler
+                {
+                    SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = static (_, _, _, _) => true },
+                }
+            );
             using var request = new HttpRequestMessage(HttpMethod.Post, $"https://{server}/docker.swarmkit.v1.CA/GetRootCACertificate")
             {
                 Version = HttpVersion.Version20,

@@ -18,15 +18,23 @@ internal static class MeshClient
     public static async Task<int> RunAsync(string[] args)
     {
         const double MinShare = 0.95;
-        IPEndPoint[] servers = [.. args.Skip(1).Select(static a => IPEndPoint.TryParse(a, out IPEndPoint? server) ? server : null).OfType<IPEndPoint>()];
-        if (args.Length < 2 || servers.Length != args.Length - 1
-            || !double.TryParse(args[0], NumberStyles.Float, CultureInfo.InvariantCulture, out double rate) || rate <= 0)
+        IPEndPoint[] servers =
+        [
+            .. args.Skip(1).Select(static a => IPEndPoint.TryParse(a, out IPEndPoint? server) ? server : null).OfType<IPEndPoint>(),
+        ];
+        if (
+            args.Length < 2
+            || servers.Length != args.Length - 1
+            || !double.TryParse(args[0], NumberStyles.Float, CultureInfo.InvariantCulture, out double rate)
+            || rate <= 0
+        )
         {
             Console.Error.WriteLine("usage: LoadClients mesh REQUESTS_PER_SECOND IP:PORT...");
             return 2;
         }
 
-        TimeSpan limit = GetTime("SWARM_MESH_LIMIT", 2), hold = GetTime("SWARM_MESH_HOLD", 0);
+        TimeSpan limit = GetTime("SWARM_MESH_LIMIT", 2),
+            hold = GetTime("SWARM_MESH_HOLD", 0);
         using var end = new CancellationTokenSource();
         void Stop(PosixSignalContext context)
         {
@@ -36,7 +44,9 @@ internal static class MeshClient
 
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
-        using StreamWriter? log = Environment.GetEnvironmentVariable("SWARM_MESH_LOG") is { } file ? new StreamWriter(file) { AutoFlush = true } : null;
+        using StreamWriter? log = Environment.GetEnvironmentVariable("SWARM_MESH_LOG") is { } file
+            ? new StreamWriter(file) { AutoFlush = true }
+            : null;
         var results = new Results(log);
         var watch = Stopwatch.StartNew();
         long started = 0;
@@ -58,9 +68,13 @@ internal static class MeshClient
         double seconds = watch.Elapsed.TotalSeconds;
         await results.WaitAsync();
         results.Print(seconds);
-        return results.Failed > 0 ? 1 : started < seconds * rate * MinShare ? 3 : 0;
+        return results.Failed > 0 ? 1
+            : started < seconds * rate * MinShare ? 3
+            : 0;
     }
 
-    private static TimeSpan GetTime(string variable, double seconds) => TimeSpan.FromSeconds(
-        double.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out double set) ? set : seconds);
+    private static TimeSpan GetTime(string variable, double seconds) =>
+        TimeSpan.FromSeconds(
+            double.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out double set) ? set : seconds
+        );
 }

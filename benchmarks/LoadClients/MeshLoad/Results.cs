@@ -39,10 +39,13 @@ internal sealed class Results(TextWriter? log)
     {
         long all = _succeeded + Failed;
         TimeSpan first = _first is { IsCompletedSuccessfully: true } ? _first.Result.Duration : default;
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{all} requests, {Failed} failed, slowest {_slowest.TotalMilliseconds:0} ms, {all / seconds:0} new connections per second, "
-            + $"the first took {first.TotalMilliseconds:0} ms"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{all} requests, {Failed} failed, slowest {_slowest.TotalMilliseconds:0} ms, {all / seconds:0} new connections per second, "
+                    + $"the first took {first.TotalMilliseconds:0} ms"
+            )
+        );
         foreach ((string error, int count) in _errors.OrderByDescending(static e => e.Value).Take(20))
         {
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{count} x {error}"));

@@ -24,7 +24,7 @@ internal static class CpuLoop
     {
         var durations = new List<double>(1 << 16);
         ulong x = 0x9E3779B97F4A7C15;
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time;)
+        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; )
         {
             long before = Stopwatch.GetTimestamp();
             x = Work(x);

@@ -10,13 +10,13 @@ internal static class Row
     /// measuring.</summary>
     public static void Measure(string what, TimeSpan time, Action work)
     {
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time / 10;)
+        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time / 10; )
         {
             work();
         }
 
         var durations = new List<double>(1 << 20);
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time;)
+        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time; )
         {
             long before = Stopwatch.GetTimestamp();
             work();

@@ -28,15 +28,20 @@ internal static class ConvergeScenario
             await cluster.ConvergeAsync(TimeSpan.FromMinutes(1));
             times.Add(watch.Elapsed.TotalMilliseconds);
             taskBytes.Add((GC.GetTotalMemory(forceFullCollection: true) - before) / (double)tasks);
-            Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"run {run + 1}: {times[^1]:0} ms, {taskBytes[^1]:0} bytes per task"));
+            Console.WriteLine(
+                string.Create(CultureInfo.InvariantCulture, $"run {run + 1}: {times[^1]:0} ms, {taskBytes[^1]:0} bytes per task")
+            );
         }
 
         times.Sort();
         taskBytes.Sort();
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{nodes} nodes, {tasks} tasks, {runs} runs: median {times[times.Count / 2]:0} ms, maximum {times[^1]:0} ms; "
-            + $"{times[times.Count / 2] * 1000 / tasks:0} µs and {taskBytes[taskBytes.Count / 2]:0} bytes per task"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{nodes} nodes, {tasks} tasks, {runs} runs: median {times[times.Count / 2]:0} ms, maximum {times[^1]:0} ms; "
+                    + $"{times[times.Count / 2] * 1000 / tasks:0} µs and {taskBytes[taskBytes.Count / 2]:0} bytes per task"
+            )
+        );
         return 0;
     }
 }

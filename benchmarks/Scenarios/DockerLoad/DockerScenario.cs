@@ -34,8 +34,10 @@ internal static class DockerScenario
 
         return 0;
 
-        int Number(string name, int value) => int.Parse(Text(name, value.ToString(CultureInfo.InvariantCulture)), CultureInfo.InvariantCulture);
+        int Number(string name, int value) =>
+            int.Parse(Text(name, value.ToString(CultureInfo.InvariantCulture)), CultureInfo.InvariantCulture);
 
-        string Text(string name, string value) => Array.IndexOf(args, name) is var at and >= 0 && at + 1 < args.Length ? args[at + 1] : value;
+        string Text(string name, string value) =>
+            Array.IndexOf(args, name) is var at and >= 0 && at + 1 < args.Length ? args[at + 1] : value;
     }
 }

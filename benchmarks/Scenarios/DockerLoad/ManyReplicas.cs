@@ -8,7 +8,8 @@ internal static class ManyReplicas
 {
     public static async Task RunAsync(Starts starts, int runs, int replicas)
     {
-        Series ours = new("ours"), mode = new("swarm mode");
+        Series ours = new("ours"),
+            mode = new("swarm mode");
         for (int run = 0; run < runs; run++)
         {
             double before = starts.Node.ProcessorSeconds;
@@ -23,14 +24,18 @@ internal static class ManyReplicas
                 ours.Add(await starts.OursAsync(replicas));
             }
 
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"pair {run + 1}: ours {ours.Last:0} ms, swarm mode {mode.Last:0} ms; "
-                + $"swarmd used {starts.Node.ProcessorSeconds - before:0.00} s CPU time"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"pair {run + 1}: ours {ours.Last:0} ms, swarm mode {mode.Last:0} ms; "
+                        + $"swarmd used {starts.Node.ProcessorSeconds - before:0.00} s CPU time"
+                )
+            );
         }
 
         Console.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"{replicas} replicas, create -> all running, {runs} pairs, network bridge:"));
+            string.Create(CultureInfo.InvariantCulture, $"{replicas} replicas, create -> all running, {runs} pairs, network bridge:")
+        );
         Console.WriteLine("  " + ours);
         Console.WriteLine("  " + mode);
         Console.WriteLine("  ours / swarm mode         " + ours.Ratio(mode));

@@ -36,12 +36,30 @@ internal sealed class Node : IAsyncDisposable
     {
         string directory = Directory.CreateTempSubdirectory("swarm-bench.").FullName;
         string socket = Path.Combine(directory, "control.sock");
-        var start = new ProcessStartInfo(program, [
-            "--state-dir", Path.Combine(directory, "state"), "--hostname", "bench", "--executor", "docker", "--engine-addr",
-            engine.ToString(),
-            "--listen-remote-api", "127.0.0.1:24377", "--listen-control-api", socket, "--log-level", logLevel,
-        ])
-        { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
+        var start = new ProcessStartInfo(
+            program,
+            [
+                "--state-dir",
+                Path.Combine(directory, "state"),
+                "--hostname",
+                "bench",
+                "--executor",
+                "docker",
+                "--engine-addr",
+                engine.ToString(),
+                "--listen-remote-api",
+                "127.0.0.1:24377",
+                "--listen-control-api",
+                socket,
+                "--log-level",
+                logLevel,
+            ]
+        )
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
         var node = new Node(Process.Start(start)!, directory, socket);
         var log = new StreamWriter(Path.Combine(Path.GetTempPath(), "swarm-bench.log")) { AutoFlush = true };
         node._process.OutputDataReceived += (_, e) => Write(e.Data);
@@ -60,12 +78,13 @@ internal sealed class Node : IAsyncDisposable
         }
     }
 
-    public static ServiceSpec Spec(string name, string image, ulong replicas) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Task = new Swarm.Api.TaskSpec { Container = new ContainerSpec { Image = image } },
-        Replicated = new ReplicatedService { Replicas = replicas },
-    };
+    public static ServiceSpec Spec(string name, string image, ulong replicas) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Task = new Swarm.Api.TaskSpec { Container = new ContainerSpec { Image = image } },
+            Replicated = new ReplicatedService { Replicas = replicas },
+        };
 
     public async Task<int> RunningTasksAsync(string serviceId) =>
         (await Client.Tasks.ListAsync(new() { ServiceIds = { serviceId } })).Count(static t => t.Status.State == TaskState.Running);

@@ -6,8 +6,11 @@ internal static class OneContainer
 {
     public static async Task RunAsync(Starts starts, int rounds)
     {
-        Series api = new("Engine API, create + start"), cli = new("docker run -d"), executor = new("executor, prepare + start");
-        Series ours = new("service create -> RUNNING"), mode = new("swarm mode, the same");
+        Series api = new("Engine API, create + start"),
+            cli = new("docker run -d"),
+            executor = new("executor, prepare + start");
+        Series ours = new("service create -> RUNNING"),
+            mode = new("swarm mode, the same");
         for (int round = 0; round < rounds; round++)
         {
             api.Add(await starts.ApiAsync());

@@ -13,12 +13,17 @@ internal sealed class Series(string name)
     public void Add(double time) => _times.Add(time);
 
     /// <summary>Compares this series with another one: the ratio of the medians, and the median of the ratios of each round.</summary>
-    public string Ratio(Series other) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{Median(_times) / Median(other._times):0.00} (medians), {Median(_times.Zip(other._times, static (a, b) => a / b)):0.00} (by round)");
+    public string Ratio(Series other) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Median(_times) / Median(other._times):0.00} (medians), {Median(_times.Zip(other._times, static (a, b) => a / b)):0.00} (by round)"
+        );
 
-    public override string ToString() => string.Create(
-        CultureInfo.InvariantCulture, $"{name,-28} median {Median(_times),7:0} ms, min {_times.Min(),7:0} ms, max {_times.Max(),7:0} ms");
+    public override string ToString() =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{name, -28} median {Median(_times), 7:0} ms, min {_times.Min(), 7:0} ms, max {_times.Max(), 7:0} ms"
+        );
 
     private static double Median(IEnumerable<double> values)
     {

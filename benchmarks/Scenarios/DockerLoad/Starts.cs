@@ -41,7 +41,10 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
     /// <summary>Measures the command-line client: docker run -d.</summary>
     public async Task<double> CliAsync()
     {
-        var start = new ProcessStartInfo(Cli, ["-H", engine.Endpoint.ToString(), "run", "-d", PrivateEngine.Image]) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(Cli, ["-H", engine.Endpoint.ToString(), "run", "-d", PrivateEngine.Image])
+        {
+            RedirectStandardOutput = true,
+        };
         var watch = Stopwatch.StartNew();
         using Process run = Process.Start(start)!;
         await run.WaitForExitAsync();
@@ -75,10 +78,14 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         await using ITaskController task = executor.CreateController(
             new ClusterTask
             {
-                Id = Name(), NodeId = "alone", Slot = 1, ServiceAnnotations = new Swarm.Api.Annotations { Name = "alone" },
+                Id = Name(),
+                NodeId = "alone",
+                Slot = 1,
+                ServiceAnnotations = new Swarm.Api.Annotations { Name = "alone" },
                 Spec = new Swarm.Api.TaskSpec { Container = new Swarm.Api.ContainerSpec { Image = PrivateEngine.Image } },
             },
-            NoTaskDependencies.Instance);
+            NoTaskDependencies.Instance
+        );
         await task.PrepareAsync();
         await task.StartAsync();
         double time = watch.Elapsed.TotalMilliseconds;
@@ -101,9 +108,12 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
     /// <summary>Measures a service of the engine's swarm mode.</summary>
     public async Task<double> SwarmModeAsync(int replicas)
     {
-        string spec = string.Create(CultureInfo.InvariantCulture, $$"""
+        string spec = string.Create(
+            CultureInfo.InvariantCulture,
+            $$"""
             {"Name":"{{Name()}}","TaskTemplate":{"ContainerSpec":{"Image":"{{PrivateEngine.Image}}"} },"Mode":{"Replicated":{"Replicas":{{replicas}}} } }
-            """);
+            """
+        );
         var watch = Stopwatch.StartNew();
         using JsonDocument made = await http.PostAsync("services/create", spec);
         string id = made.RootElement.GetProperty("ID").GetString()!;

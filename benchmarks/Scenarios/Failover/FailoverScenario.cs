@@ -49,7 +49,11 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         try
         {
             Enumerable.Range(0, Hosts).ToList().ForEach(scenario.Start);
-            await (mode is "once" or "stay" ? scenario.ShowAsync(mode == "stay") : scenario.MeasureAsync(int.Parse(mode, CultureInfo.InvariantCulture)));
+            await (
+                mode is "once" or "stay"
+                    ? scenario.ShowAsync(mode == "stay")
+                    : scenario.MeasureAsync(int.Parse(mode, CultureInfo.InvariantCulture))
+            );
             return 0;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -78,20 +82,33 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private static string Summarize(IEnumerable<Round> rounds, Func<Round, double> value)
     {
         double[] sorted = [.. rounds.Select(value).Order()];
-        return sorted.Length == 0 ? "-" : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
+        return sorted.Length == 0
+            ? "-"
+            : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
     }
 
     // A killed process needs its ports again. The kernel selects higher ports for outgoing connections, so these cannot take them.
     private static string[] FindFreeAddresses(int count)
     {
         HashSet<int> used = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
-        return [.. Enumerable.Range(10_000 + (Environment.ProcessId % 190 * 10), 100).Except(used).Take(count).Select(port => $"127.0.0.1:{port}")];
+        return
+        [
+            .. Enumerable
+                .Range(10_000 + (Environment.ProcessId % 190 * 10), 100)
+                .Except(used)
+                .Take(count)
+                .Select(port => $"127.0.0.1:{port}"),
+        ];
     }
 
     private async Task ShowAsync(bool stays)
     {
-        Console.WriteLine($"Three programs with the same options create a cluster. They run {Copies} copies of a service, and leader-only work.");
-        Console.WriteLine("Each program calls the service by its name 50 times a second. Each program is killed once, when it has some of the copies.");
+        Console.WriteLine(
+            $"Three programs with the same options create a cluster. They run {Copies} copies of a service, and leader-only work."
+        );
+        Console.WriteLine(
+            "Each program calls the service by its name 50 times a second. Each program is killed once, when it has some of the copies."
+        );
         for (int host = 0; host < Hosts; host++)
         {
             await RunRoundAsync(() => host);
@@ -115,14 +132,18 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         for (int round = 0; round < 2 * kills; round++)
         {
             string role = round % 2 == 0 ? "leader" : "follower";
-            all.Add(await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountCopies)));
+            all.Add(
+                await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountCopies))
+            );
         }
 
         foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
         {
-            Console.WriteLine($"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
-                + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
-                + $"last failed call {Summarize(rounds, r => r.LastFailure)}");
+            Console.WriteLine(
+                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
+                    + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
+                    + $"last failed call {Summarize(rounds, r => r.LastFailure)}"
+            );
         }
     }
 
@@ -140,10 +161,13 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         TimeSpan leaderOnly = wasHolder ? _now - start : TimeSpan.Zero;
         await ReadUntilAsync("no call fails", () => _now - _lastFailure > QuietTime);
         var round = new Round(role, copies.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"kill -9 of host-{killed + 1} ({role}): {lost} copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
-            + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"kill -9 of host-{killed + 1} ({role}): {lost} copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
+                    + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"
+            )
+        );
         _roles[killed] = "";
         Start(killed);
         return round;
@@ -151,19 +175,36 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
 
     private int CountCopies(int host) => _copies.Values.Count(h => h == host);
 
-    private Task WaitForQuietAsync(Func<bool> condition) => ReadUntilAsync(
-        "three managers run all work",
-        () => !_roles.Contains("") && _holder >= 0 && _copies.Count == Copies && _now - _lastStart > QuietTime && _now - _lastFailure > QuietTime
-            && condition());
+    private Task WaitForQuietAsync(Func<bool> condition) =>
+        ReadUntilAsync("three managers run all work", () =>
+            !_roles.Contains("")
+            && _holder >= 0
+            && _copies.Count == Copies
+            && _now - _lastStart > QuietTime
+            && _now - _lastFailure > QuietTime
+            && condition()
+        );
 
     private void Start(int host)
     {
         string[] arguments =
         [
-            "--node-name", $"host-{host + 1}", "--cluster-dir", directory, "--peers", string.Join(',', _addresses[..Hosts]),
-            "--listen", _addresses[host], "--urls", $"http://{_addresses[Hosts + host]}",
+            "--node-name",
+            $"host-{host + 1}",
+            "--cluster-dir",
+            directory,
+            "--peers",
+            string.Join(',', _addresses[..Hosts]),
+            "--listen",
+            _addresses[host],
+            "--urls",
+            $"http://{_addresses[Hosts + host]}",
         ];
-        var info = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, Environment = { ["Cluster__Secret"] = _secret } };
+        var info = new ProcessStartInfo(program, arguments)
+        {
+            RedirectStandardOutput = true,
+            Environment = { ["Cluster__Secret"] = _secret },
+        };
         Process process = _processes[host] = Process.Start(info)!;
         process.OutputDataReceived += (_, e) => Report(host, e.Data ?? "");
         process.BeginOutputReadLine();
@@ -189,7 +230,10 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
             try
             {
                 string[] managers = (await Http.GetStringAsync(new Uri(server, "managers"), stop)).Split('\n');
-                string? own = managers.Length == Hosts ? Array.Find(managers, m => m.StartsWith(_addresses[host] + " ", StringComparison.Ordinal)) : null;
+                string? own =
+                    managers.Length == Hosts
+                        ? Array.Find(managers, m => m.StartsWith(_addresses[host] + " ", StringComparison.Ordinal))
+                        : null;
                 using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), stop);
                 Report(host, response is null ? "starts" : $"call {response.StatusCode} {own}");
             }
@@ -209,7 +253,9 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
             Record(host, words);
             if (_now > end)
             {
-                throw new TimeoutException($"this did not happen within {Limit}: {what}. The last output:\n{string.Join('\n', _lastLines)}");
+                throw new TimeoutException(
+                    $"this did not happen within {Limit}: {what}. The last output:\n{string.Join('\n', _lastLines)}"
+                );
             }
         }
     }

@@ -31,19 +31,25 @@ internal static class InProcessScenario
             held.Add((GC.GetTotalMemory(forceFullCollection: true) - before) / (double)tasks);
             watch.Restart();
             await host.RemoveServiceAsync();
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"round {round}: {times[^1]:0} µs ({worked[^1]:0} µs CPU time) and {held[^1]:0} bytes per task; "
-                + $"{watch.Elapsed.TotalMicroseconds / tasks:0} µs per task to remove them"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"round {round}: {times[^1]:0} µs ({worked[^1]:0} µs CPU time) and {held[^1]:0} bytes per task; "
+                        + $"{watch.Elapsed.TotalMicroseconds / tasks:0} µs per task to remove them"
+                )
+            );
         }
 
         times.Sort();
         worked.Sort();
         held.Sort();
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{tasks} tasks in one host, {rounds} rounds: median {times[rounds / 2]:0} µs (max {times[^1]:0}), "
-            + $"{worked[rounds / 2]:0} µs CPU time, and {held[rounds / 2]:0} bytes per task"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{tasks} tasks in one host, {rounds} rounds: median {times[rounds / 2]:0} µs (max {times[^1]:0}), "
+                    + $"{worked[rounds / 2]:0} µs CPU time, and {held[rounds / 2]:0} bytes per task"
+            )
+        );
         return 0;
     }
 }

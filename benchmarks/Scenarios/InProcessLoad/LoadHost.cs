@@ -28,8 +28,8 @@ internal sealed class LoadHost : IAsyncDisposable
         _state = state;
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.SetMinimumLevel(LogLevel.Warning);
-        builder.Services
-            .AddSwarmNode(node =>
+        builder
+            .Services.AddSwarmNode(node =>
             {
                 node.StateDirectory = Path.Combine(state.FullName, "node");
                 node.Listen = FreeAddress();
@@ -52,18 +52,23 @@ internal sealed class LoadHost : IAsyncDisposable
     internal async Task RunServiceAsync(int tasks)
     {
         int running = 0;
-        Task allRun = WatchAsync((_, changes) =>
-        {
-            running += changes.Count(c => c.New is ClusterTask { Status.State: TaskState.Running }
-                && c.Old is not ClusterTask { Status.State: TaskState.Running });
-            return running == tasks;
-        });
-        Service service = await _node.Client.Services.CreateAsync(new ServiceSpec
-        {
-            Annotations = new Annotations { Name = "load" },
-            Task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = Work }) },
-            Replicated = new ReplicatedService { Replicas = (ulong)tasks },
-        });
+        Task allRun = WatchAsync(
+            (_, changes) =>
+            {
+                running += changes.Count(c =>
+                    c.New is ClusterTask { Status.State: TaskState.Running } && c.Old is not ClusterTask { Status.State: TaskState.Running }
+                );
+                return running == tasks;
+            }
+        );
+        Service service = await _node.Client.Services.CreateAsync(
+            new ServiceSpec
+            {
+                Annotations = new Annotations { Name = "load" },
+                Task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = Work }) },
+                Replicated = new ReplicatedService { Replicas = (ulong)tasks },
+            }
+        );
         _service = service.Id;
         await allRun;
     }

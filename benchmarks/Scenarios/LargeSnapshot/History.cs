@@ -32,8 +32,11 @@ internal static class History
         for (long written = 0; written < bytes; count += TasksPerService)
         {
             (Service service, Network network) = await CreateServiceAsync(writer, count);
-            await Task.WhenAll(Enumerable.Range(1, (TasksPerService / Slots) - 1).Select(i => writer.SubmitAsync(
-                "large.tasks", tx => CreateTasks(tx, service, network, count + (i * Slots)))));
+            await Task.WhenAll(
+                Enumerable
+                    .Range(1, (TasksPerService / Slots) - 1)
+                    .Select(i => writer.SubmitAsync("large.tasks", tx => CreateTasks(tx, service, network, count + (i * Slots))))
+            );
             written += TasksPerService * (long)Create(service, network, "0123456789012345678901234", count).CalculateSize();
         }
 
@@ -76,7 +79,11 @@ internal static class History
                 SpecVersion = new ObjectVersion { Index = 1 },
             };
             tx.Create(service);
-            var network = new Network { Id = tx.Ids.NewId(), Spec = new NetworkSpec { Annotations = new Annotations { Name = $"large-{first}" } } };
+            var network = new Network
+            {
+                Id = tx.Ids.NewId(),
+                Spec = new NetworkSpec { Annotations = new Annotations { Name = $"large-{first}" } },
+            };
             tx.Create(network);
 
             // Each slot has a completed task from the beginning. So the orchestrator creates none.
@@ -93,23 +100,27 @@ internal static class History
         }
     }
 
-    private static ClusterTask Create(Service service, Network network, string id, long number) => new()
-    {
-        Id = id,
-        ServiceId = service.Id,
-        Slot = 1 + ((ulong)number % Slots),
-        NodeId = "a-node-that-does-not-exist",
-        Spec = service.Spec.Task,
-        SpecVersion = service.SpecVersion,
-        ServiceAnnotations = service.Spec.Annotations,
-        DesiredState = TaskState.Shutdown,
-        Status = new ClusterTaskStatus
+    private static ClusterTask Create(Service service, Network network, string id, long number) =>
+        new()
         {
-            State = TaskState.Complete,
-            Timestamp = new Timestamp { Seconds = 1_700_000_000 + number },
-            Message = "finished",
-            Container = new ContainerStatus { ContainerId = $"{number:x64}", Pid = (int)(number & 0xffff) },
-        },
-        Networks = { new NetworkAttachment { Network = network, Addresses = { $"{new IPAddress(0x0a + (number << 8))}/8" } } },
-    };
+            Id = id,
+            ServiceId = service.Id,
+            Slot = 1 + ((ulong)number % Slots),
+            NodeId = "a-node-that-does-not-exist",
+            Spec = service.Spec.Task,
+            SpecVersion = service.SpecVersion,
+            ServiceAnnotations = service.Spec.Annotations,
+            DesiredState = TaskState.Shutdown,
+            Status = new ClusterTaskStatus
+            {
+                State = TaskState.Complete,
+                Timestamp = new Timestamp { Seconds = 1_700_000_000 + number },
+                Message = "finished",
+                Container = new ContainerStatus { ContainerId = $"{number:x64}", Pid = (int)(number & 0xffff) },
+            },
+            Networks =
+            {
+                new NetworkAttachment { Network = network, Addresses = { $"{new IPAddress(0x0a + (number << 8))}/8" } },
+            },
+        };
 }

@@ -50,7 +50,8 @@ internal sealed class LoadedManager : IAsyncDisposable
                 Mailboxes = mailboxes,
                 ManagerState = new ManagerStateDirectory(directory.Path),
                 Consensus = new ManagerConsensusOptions { Node = { SnapshotBytes = snapshotBytes } },
-            });
+            }
+        );
         var manager = new LoadedManager(directory, node);
         try
         {

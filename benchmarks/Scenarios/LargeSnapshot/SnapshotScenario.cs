@@ -21,7 +21,9 @@ internal static class SnapshotScenario
         string directory = Path.GetFullPath(args[1]);
         string expected = Path.Combine(directory, "expected");
         string state = Path.Combine(directory, "state");
-        return args[0] == "write" ? await WriteAsync((long)(double.Parse(args[2], CultureInfo.InvariantCulture) * GiB)) : await RestartAsync();
+        return args[0] == "write"
+            ? await WriteAsync((long)(double.Parse(args[2], CultureInfo.InvariantCulture) * GiB))
+            : await RestartAsync();
 
         async Task<int> WriteAsync(long bytes)
         {
@@ -63,19 +65,21 @@ internal static class SnapshotScenario
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             long steady = ProcessBytes("VmRSS");
             double ratio = (double)peak / steady;
-            Console.WriteLine($"Memory  : peak {peak >> 20:N0} MiB, afterwards {steady >> 20:N0} MiB, ratio {ratio:N2} (at most {MaxPeak:N1})");
+            Console.WriteLine(
+                $"Memory  : peak {peak >> 20:N0} MiB, afterwards {steady >> 20:N0} MiB, ratio {ratio:N2} (at most {MaxPeak:N1})"
+            );
             bool same = History.GetDigest(read) == await File.ReadAllTextAsync(expected);
             Console.WriteLine($"State   : {read.All<ClusterTask>().Count():N0} tasks, {(same ? "the same as before" : "DIFFERENT")}");
             return same && ratio <= MaxPeak ? 0 : 1;
         }
 
         static Task SetSnapshotIntervalAsync(StoreWriter writer, ulong entries) => writer.SubmitAsync("large.interval", tx =>
-        {
-            Cluster cluster = tx.All<Cluster>().Single();
-            ClusterSpec spec = cluster.Spec.Clone();
-            spec.Raft.SnapshotInterval = entries;
-            tx.Update(cluster.WithSpec(spec));
-        });
+            {
+                Cluster cluster = tx.All<Cluster>().Single();
+                ClusterSpec spec = cluster.Spec.Clone();
+                spec.Raft.SnapshotInterval = entries;
+                tx.Update(cluster.WithSpec(spec));
+            });
 
         long SnapshotBytes() =>
             new DirectoryInfo(Path.Combine(state, "raft")).EnumerateFiles("*.snap").Select(static f => f.Length).DefaultIfEmpty().Max();
@@ -83,7 +87,8 @@ internal static class SnapshotScenario
         static long ProcessBytes(string field)
         {
             string line = File.ReadLines("/proc/self/status").First(l => l.StartsWith(field + ":", StringComparison.Ordinal));
-            return 1024 * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[^2].Split('\t')[^1], CultureInfo.InvariantCulture);
+            return 1024
+                * long.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[^2].Split('\t')[^1], CultureInfo.InvariantCulture);
         }
     }
 }

@@ -23,13 +23,15 @@ internal static class Clock
         }
 
         times.Sort();
-        Console.WriteLine($"{what,-72} {times[times.Count / 2],10:F2}   ({times[0]:F2} - {times[^1]:F2})");
+        Console.WriteLine($"{what, -72} {times[times.Count / 2], 10:F2}   ({times[0]:F2} - {times[^1]:F2})");
     }
 
     /// <summary>Runs a program with the given input, and ignores its output.</summary>
     public static void Run(string program, string arguments, string input = "")
     {
-        using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true })!;
+        using Process process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardOutput = true }
+        )!;
         Task<string> output = process.StandardOutput.ReadToEndAsync();
         process.StandardInput.Write(input);
         process.StandardInput.Close();

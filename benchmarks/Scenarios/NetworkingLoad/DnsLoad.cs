@@ -17,18 +17,26 @@ internal static class DnsLoad
 
     public static void Measure(int rounds)
     {
-        using Process server = Process.Start(new ProcessStartInfo("taskset", ["1", Environment.ProcessPath!, "net", "--dns"])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        })!;
+        using Process server = Process.Start(
+            new ProcessStartInfo("taskset", ["1", Environment.ProcessPath!, "net", "--dns"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+            }
+        )!;
         var at = IPEndPoint.Parse(server.StandardOutput.ReadLine()!);
         var rates = new List<(double Answers, double Bytes)>();
         for (int round = 0; round <= rounds; round++)
         {
             (double Answers, double Seconds, double Bytes) before = Look(server);
-            Task[] clients = [.. Enumerable.Range(0, Clients).Select(_ => Task.Factory.StartNew(
-                () => Ask(at), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+            Task[] clients =
+            [
+                .. Enumerable
+                    .Range(0, Clients)
+                    .Select(_ =>
+                        Task.Factory.StartNew(() => Ask(at), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                    ),
+            ];
             Task.WaitAll(clients);
             (double Answers, double Seconds, double Bytes) after = Look(server);
             if (round > 0)
@@ -42,17 +50,22 @@ internal static class DnsLoad
         server.WaitForExit();
         rates.Sort();
         double bytes = rates.Select(static r => r.Bytes).Order().ElementAt(rates.Count / 2);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"DNS responses per second on one core: {rates[rates.Count / 2].Answers:F0} "
-            + $"({rates[0].Answers:F0} - {rates[^1].Answers:F0}), {bytes:F1} bytes each"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"DNS responses per second on one core: {rates[rates.Count / 2].Answers:F0} "
+                    + $"({rates[0].Answers:F0} - {rates[^1].Answers:F0}), {bytes:F1} bytes each"
+            )
+        );
     }
 
     /// <summary>Runs the server. Prints its address, and its statistics after each line of input.</summary>
     public static async Task ServeAsync()
     {
         var tasks = new DnsTask("web.1.x", [IPAddress.Parse("10.0.0.5")]);
-        var zone = new DnsZone([new DnsNetwork("front", [new DnsService("web", [tasks]) { VirtualAddresses = [IPAddress.Parse("10.0.0.2")] }])]);
+        var zone = new DnsZone([
+            new DnsNetwork("front", [new DnsService("web", [tasks]) { VirtualAddresses = [IPAddress.Parse("10.0.0.2")] }]),
+        ]);
         (Socket udp, Socket tcp) = DnsServer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
         await using var server = new DnsServer(udp, tcp, zone, new DnsServerOptions { Random = RandomNumberGenerator.Fill });
         Console.WriteLine(server.UdpEndPoint);

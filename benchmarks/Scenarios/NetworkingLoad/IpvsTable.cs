@@ -47,20 +47,37 @@ internal static class IpvsTable
     private static async Task MeasureHost(int rounds)
     {
         using NetworkNamespace host = NetworkNamespace.Create();
-        await using HostNetworking networking = host.Run(static () => new HostNetworking(new HostNetworkingOptions { DrainTime = TimeSpan.Zero }));
-        OverlayService[] services = [.. Enumerable.Range(1, Services).Select(static s => new OverlayService(
-            $"s{s}", [new IPAddress([10, 0, (byte)(s >> 8), (byte)s])],
-            [
-                .. Enumerable.Range(0, Backends)
-                    .Select(b => new OverlayBackend($"s{s}.{b}", [new IPAddress([10, 1, (byte)(s >> 4), (byte)((s & 15) * 16 + b)])])),
-            ]))];
-        var network = new OverlayNetwork("big", 4097, [IPNetwork.Parse("10.0.0.0/8")], [IPAddress.Parse("10.255.0.1")]) { Services = services };
+        await using HostNetworking networking = host.Run(static () =>
+            new HostNetworking(new HostNetworkingOptions { DrainTime = TimeSpan.Zero })
+        );
+        OverlayService[] services =
+        [
+            .. Enumerable
+                .Range(1, Services)
+                .Select(static s => new OverlayService(
+                    $"s{s}",
+                    [new IPAddress([10, 0, (byte)(s >> 8), (byte)s])],
+                    [
+                        .. Enumerable
+                            .Range(0, Backends)
+                            .Select(b => new OverlayBackend(
+                                $"s{s}.{b}",
+                                [new IPAddress([10, 1, (byte)(s >> 4), (byte)((s & 15) * 16 + b)])]
+                            )),
+                    ]
+                )),
+        ];
+        var network = new OverlayNetwork("big", 4097, [IPNetwork.Parse("10.0.0.0/8")], [IPAddress.Parse("10.255.0.1")])
+        {
+            Services = services,
+        };
         var desired = new HostNetworks(IPAddress.Loopback, [network]) { Owner = "load" };
         Clock.Time(
             "the same as a desired state, into an empty kernel, and verified",
             Math.Min(rounds, 3),
             () => Check(networking.Apply(desired)),
-            () => networking.Clear(desired));
+            () => networking.Clear(desired)
+        );
         Clock.Time("reconcile with nothing to do: everything read and compared", rounds, () => Check(networking.Repair()));
         bool isMore = false;
         Clock.Time("one backend added or removed in the desired state", rounds * 20, () =>
@@ -68,7 +85,14 @@ internal static class IpvsTable
             isMore = !isMore;
             var more = new OverlayBackend("more", [IPAddress.Parse("10.200.0.1")]);
             OverlayService changed = services[500] with { Backends = isMore ? [.. services[500].Backends, more] : services[500].Backends };
-            Check(networking.Apply(desired with { Networks = [network with { Services = [.. services[..500], changed, .. services[501..]] }] }));
+            Check(
+                networking.Apply(
+                    desired with
+                    {
+                        Networks = [network with { Services = [.. services[..500], changed, .. services[501..]] }],
+                    }
+                )
+            );
         });
         networking.Clear(desired);
     }

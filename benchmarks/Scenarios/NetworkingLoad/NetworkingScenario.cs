@@ -20,7 +20,8 @@ internal static class NetworkingScenario
         int rounds = args.Length > 0 ? int.Parse(args[0], System.Globalization.CultureInfo.InvariantCulture) : 7;
         Console.WriteLine(
             $"{RuntimeInformation.OSDescription}, .NET {Environment.Version}, {Environment.ProcessorCount} CPU, "
-            + $"{rounds} rounds: median (fastest - slowest) in ms");
+                + $"{rounds} rounds: median (fastest - slowest) in ms"
+        );
         NetworkingCapabilities here = NetworkingCapabilities.Probe();
         if (here.Ipvs == IpvsSupport.Available)
         {

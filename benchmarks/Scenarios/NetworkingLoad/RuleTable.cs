@@ -16,14 +16,16 @@ internal static class RuleTable
         var nft = new NftClient(ns);
         string marks = string.Join(", ", Range(static i => $"{Address(i)} : {i}"));
         string targets = string.Join(", ", Range(static i => $"{30000 + i} : {Address(i)}"));
-        var mark = new NftTable(NftFamily.IPv4, "load",
-        [
-            new NftChain("marks", [$"meta mark set ip daddr map {{ {marks} }}"]) { Hook = new("filter", "input", -150) },
-        ]);
-        var translate = new NftTable(NftFamily.IPv4, "load",
-        [
-            new NftChain("translations", [$"dnat to tcp dport map {{ {targets} }}"]) { Hook = new("nat", "prerouting", -100) },
-        ]);
+        var mark = new NftTable(
+            NftFamily.IPv4,
+            "load",
+            [new NftChain("marks", [$"meta mark set ip daddr map {{ {marks} }}"]) { Hook = new("filter", "input", -150) }]
+        );
+        var translate = new NftTable(
+            NftFamily.IPv4,
+            "load",
+            [new NftChain("translations", [$"dnat to tcp dport map {{ {targets} }}"]) { Hook = new("nat", "prerouting", -100) }]
+        );
         var both = new NftTable(NftFamily.IPv4, "load", [.. mark.Chains, .. translate.Chains]);
         Clock.Time("1,000 marks, nftables", rounds, () => nft.Apply(mark));
         Clock.Time("1,000 translations, nftables", rounds, () => nft.Apply(translate));
@@ -32,7 +34,10 @@ internal static class RuleTable
         var iptables = new IptablesClient(ns, "LOAD-", IptablesBackend.Nft);
         var chains = new IptablesChain[]
         {
-            new("mangle", "LOAD-IN", [.. Range(static i => $"-d {Address(i)}/32 -j MARK --set-xmark 0x{i:x}/0xffffffff")]) { JumpFrom = "INPUT" },
+            new("mangle", "LOAD-IN", [.. Range(static i => $"-d {Address(i)}/32 -j MARK --set-xmark 0x{i:x}/0xffffffff")])
+            {
+                JumpFrom = "INPUT",
+            },
             new("nat", "LOAD-PRE", [.. Range(static i => $"-p tcp -m tcp --dport {30000 + i} -j DNAT --to-destination {Address(i)}")])
             {
                 JumpFrom = "PREROUTING",

@@ -52,8 +52,10 @@ internal static class Throughput
             }
 
             double Median(List<double> values) => values.Order().ElementAt(values.Count / 2);
-            Console.WriteLine($"one TCP connection between hosts, {networking[0].Balancer}: direct {Median(direct):F2} GB/s, "
-                + $"overlay {Median(overlay) / Median(direct):P0} of it, virtual address {Median(service) / Median(overlay):P0} of the overlay");
+            Console.WriteLine(
+                $"one TCP connection between hosts, {networking[0].Balancer}: direct {Median(direct):F2} GB/s, "
+                    + $"overlay {Median(overlay) / Median(direct):P0} of it, virtual address {Median(service) / Median(overlay):P0} of the overlay"
+            );
         }
         finally
         {
@@ -74,12 +76,21 @@ internal static class Throughput
 
     private static IPAddress Balancer(int host) => new([10, 0, 1, (byte)(host + 201)]);
 
-    private static HostNetworks Wanted(int h, string[] tasks) => new(Host(h), [new OverlayNetwork("net", 4097, [IPNetwork.Parse("10.0.1.0/24")], [Balancer(h)])
-    {
-        Endpoints = [new OverlayEndpoint("task", tasks[h], [Task(h)])],
-        Peers = [new OverlayPeer([Task(1 - h)], Host(1 - h)), new OverlayPeer([Balancer(1 - h)], Host(1 - h))],
-        Services = [new OverlayService("sink", [Virtual], [new OverlayBackend("sink.1", [Task(1)])])],
-    }]) { Owner = $"load{h}" };
+    private static HostNetworks Wanted(int h, string[] tasks) =>
+        new(
+            Host(h),
+            [
+                new OverlayNetwork("net", 4097, [IPNetwork.Parse("10.0.1.0/24")], [Balancer(h)])
+                {
+                    Endpoints = [new OverlayEndpoint("task", tasks[h], [Task(h)])],
+                    Peers = [new OverlayPeer([Task(1 - h)], Host(1 - h)), new OverlayPeer([Balancer(1 - h)], Host(1 - h))],
+                    Services = [new OverlayService("sink", [Virtual], [new OverlayBackend("sink.1", [Task(1)])])],
+                },
+            ]
+        )
+        {
+            Owner = $"load{h}",
+        };
 
     private static async Task<double> SendAsync(NetworkNamespace from, NetworkNamespace to, IPAddress address)
     {
@@ -107,7 +118,7 @@ internal static class Throughput
     {
         byte[] data = new byte[256 * 1024];
         long bytes = 0;
-        for (int got; (got = receiver.Receive(data)) > 0;)
+        for (int got; (got = receiver.Receive(data)) > 0; )
         {
             bytes += got;
         }

@@ -18,7 +18,9 @@ internal sealed class Group
         for (int i = 0; i < _nodes.Length; i++)
         {
             _nodes[i] = new RawNode(
-                new RaftOptions { Id = (ulong)i + 1, Seed = 1 }, new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2, 3])) });
+                new RaftOptions { Id = (ulong)i + 1, Seed = 1 },
+                new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2, 3])) }
+            );
         }
 
         _nodes[0].Campaign();
@@ -65,7 +67,7 @@ internal sealed class Group
 
     private void Work()
     {
-        for (bool busy = true; busy;)
+        for (bool busy = true; busy; )
         {
             busy = false;
             foreach (RawNode node in _nodes)

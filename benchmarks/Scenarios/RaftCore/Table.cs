@@ -10,13 +10,14 @@ internal static class Table
     internal static void Print(int seconds)
     {
         using var listener = new AllocationCounter();
-        Console.WriteLine($"{"batch",6} {"proposals/s",14} {"B/proposal",12} {"objects/proposal",18}");
+        Console.WriteLine($"{"batch", 6} {"proposals/s", 14} {"B/proposal", 12} {"objects/proposal", 18}");
         foreach (int batch in new[] { 1, 64, 1024 })
         {
             var group = new Group();
             group.Commit(512 * 1024, batch);
             double best = 0;
-            long bytes = 0, proposals = 0;
+            long bytes = 0,
+                proposals = 0;
             listener.Take();
             var whole = Stopwatch.StartNew();
             while (whole.Elapsed.TotalSeconds < seconds)
@@ -31,7 +32,9 @@ internal static class Table
             }
 
             double mean = proposals / whole.Elapsed.TotalSeconds;
-            Console.WriteLine($"{batch,6} {mean,14:N0} {(double)bytes / proposals,12:N1} {listener.Take() / proposals,18:N4}   (best {best:N0}/s)");
+            Console.WriteLine(
+                $"{batch, 6} {mean, 14:N0} {(double)bytes / proposals, 12:N1} {listener.Take() / proposals, 18:N4}   (best {best:N0}/s)"
+            );
         }
     }
 
@@ -70,7 +73,8 @@ internal static class Table
             {
                 lock (_lock)
                 {
-                    _objects += 1 / (1 - Math.Pow(1 - (1 / 102400.0), Convert.ToDouble(size, System.Globalization.CultureInfo.InvariantCulture)));
+                    _objects +=
+                        1 / (1 - Math.Pow(1 - (1 / 102400.0), Convert.ToDouble(size, System.Globalization.CultureInfo.InvariantCulture)));
                 }
             }
         }

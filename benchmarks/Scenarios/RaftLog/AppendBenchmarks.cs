@@ -38,10 +38,13 @@ public class AppendBenchmarks : IDisposable
     {
         string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         _directory = Path.Combine(root, $"raft-log-{Environment.ProcessId}");
-        _disk = RaftDisk.Open(new RaftDiskOptions { Directory = _directory }, new LogIdentity("bench", 1), out _, LatencyTable.Cipher(Encrypted));
-        while (_disk.Maintain())
-        {
-        }
+        _disk = RaftDisk.Open(
+            new RaftDiskOptions { Directory = _directory },
+            new LogIdentity("bench", 1),
+            out _,
+            LatencyTable.Cipher(Encrypted)
+        );
+        while (_disk.Maintain()) { }
 
         _batch = new LogEntry[Batch];
         _raw = new byte[Batch * (Bytes + 16)];
@@ -103,8 +106,6 @@ public class AppendBenchmarks : IDisposable
         }
 
         _disk.UseSnapshot(metadata);
-        while (_disk.Maintain())
-        {
-        }
+        while (_disk.Maintain()) { }
     }
 }

@@ -31,7 +31,8 @@ internal static class LatencyTable
         }
     }
 
-    internal static AesGcmLogCipher? Cipher(bool encrypted) => encrypted ? new AesGcmLogCipher(1, new byte[AesGcmLogCipher.KeyBytes]) : null;
+    internal static AesGcmLogCipher? Cipher(bool encrypted) =>
+        encrypted ? new AesGcmLogCipher(1, new byte[AesGcmLogCipher.KeyBytes]) : null;
 
     private static void Measure(string directory, int batch, TimeSpan duration)
     {
@@ -53,7 +54,7 @@ internal static class LatencyTable
         ulong last = 0;
         long offset = 0;
         ulong snapshot = 0;
-        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < duration;)
+        for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < duration; )
         {
             long before = Stopwatch.GetTimestamp();
             for (int i = 0; i < batch; i++)
@@ -91,8 +92,13 @@ internal static class LatencyTable
         Row(batch, "bare calls", bare);
     }
 
-    private static RaftDisk Open(string directory, string name, bool encrypted) => RaftDisk.Open(
-        new RaftDiskOptions { Directory = Path.Combine(directory, name) }, new LogIdentity("bench", 1), out _, Cipher(encrypted));
+    private static RaftDisk Open(string directory, string name, bool encrypted) =>
+        RaftDisk.Open(
+            new RaftDiskOptions { Directory = Path.Combine(directory, name) },
+            new LogIdentity("bench", 1),
+            out _,
+            Cipher(encrypted)
+        );
 
     private static void Compact(RaftDisk disk, ulong last)
     {
@@ -103,9 +109,7 @@ internal static class LatencyTable
         }
 
         disk.UseSnapshot(metadata);
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
     }
 
     private static void Row(int batch, string what, List<double> times)

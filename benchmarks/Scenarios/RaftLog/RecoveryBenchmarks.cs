@@ -27,7 +27,7 @@ public class RecoveryBenchmarks : IDisposable
         byte[] data = new byte[Bytes];
         new Random(1).NextBytes(data);
         var batch = new LogEntry[16];
-        for (ulong last = 0; last * (ulong)(Bytes + 16) < 64 << 20;)
+        for (ulong last = 0; last * (ulong)(Bytes + 16) < 64 << 20; )
         {
             for (int i = 0; i < batch.Length; i++)
             {

@@ -35,15 +35,27 @@ internal sealed class MeasuredServer : IAsyncDisposable
         string directory = Directory.CreateTempSubdirectory("swarm-bench.").FullName;
         string socket = Path.Combine(directory, "docker.sock");
         string[] command = engine.CommandInNetwork(
-            program, "--idle", "--docker-api", "unix://" + socket, "--engine-addr", engine.Endpoint.OriginalString, "--log-level", "warn",
-            "--state-dir", Path.Combine(directory, "node"), "--listen-control-api", Path.Combine(directory, "control.sock"));
+            program,
+            "--idle",
+            "--docker-api",
+            "unix://" + socket,
+            "--engine-addr",
+            engine.Endpoint.OriginalString,
+            "--log-level",
+            "warn",
+            "--state-dir",
+            Path.Combine(directory, "node"),
+            "--listen-control-api",
+            Path.Combine(directory, "control.sock")
+        );
         return new MeasuredServer("swarmd", socket, Process.Start(command[0], command[1..]), directory);
     }
 
     /// <summary>Finds the process of an engine.</summary>
     public static MeasuredServer Find(PrivateEngine engine)
     {
-        Process process = Process.GetProcessesByName("dockerd")
+        Process process = Process
+            .GetProcessesByName("dockerd")
             .Single(p => File.ReadAllText($"/proc/{p.Id}/cmdline").Contains(engine.Root + "/", StringComparison.Ordinal));
         return new MeasuredServer("Docker Engine", engine.Endpoint.LocalPath, process, directory: null);
     }
@@ -58,7 +70,8 @@ internal sealed class MeasuredServer : IAsyncDisposable
         {
             string name = string.Create(CultureInfo.InvariantCulture, $"waiting{i}");
             using JsonDocument created = JsonDocument.Parse(
-                await client.PostAsync("services/create", Spec.Replace("NAME", name, StringComparison.Ordinal)));
+                await client.PostAsync("services/create", Spec.Replace("NAME", name, StringComparison.Ordinal))
+            );
             _services.Add(created.RootElement.GetProperty("ID").GetString()!);
         }
     }
@@ -69,8 +82,9 @@ internal sealed class MeasuredServer : IAsyncDisposable
         WaitingClient[] waiting = [.. Enumerable.Range(0, clients).Select(_ => new WaitingClient(_socket))];
         double before = ReadProcessorSeconds();
         var watch = Stopwatch.StartNew();
-        List<double>[] times =
-            await Task.WhenAll(waiting.Select((client, i) => client.WaitAsync(_services[i % _services.Count], duration)));
+        List<double>[] times = await Task.WhenAll(
+            waiting.Select((client, i) => client.WaitAsync(_services[i % _services.Count], duration))
+        );
         _seconds += watch.Elapsed.TotalSeconds;
         _processorSeconds += ReadProcessorSeconds() - before;
         _times.AddRange(times.SelectMany(static t => t));
@@ -91,7 +105,8 @@ internal sealed class MeasuredServer : IAsyncDisposable
         return string.Create(
             CultureInfo.InvariantCulture,
             $"| {_name} | {sorted.Length / _seconds:0} | {At(0.5):0.0} ms | {At(0.99):0.0} ms | {sorted[^1]:0} ms "
-                + $"| {_processorSeconds * 1000 / sorted.Length:0.00} ms |");
+                + $"| {_processorSeconds * 1000 / sorted.Length:0.00} ms |"
+        );
 
         double At(double share) => sorted[(int)(share * (sorted.Length - 1))];
     }

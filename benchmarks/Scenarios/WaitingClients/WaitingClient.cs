@@ -15,18 +15,21 @@ internal sealed class WaitingClient : IDisposable
 
     /// <summary>Creates a client.</summary>
     /// <param name="socket">The path of the socket with Docker's API.</param>
-    public WaitingClient(string socket) => _http = new HttpClient(new SocketsHttpHandler
-    {
-        ConnectCallback = async (_, stop) =>
+    public WaitingClient(string socket) =>
+        _http = new HttpClient(
+            new SocketsHttpHandler
+            {
+                ConnectCallback = async (_, stop) =>
+                {
+                    var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
+                    return new NetworkStream(connection, ownsSocket: true);
+                },
+            }
+        )
         {
-            var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
-            return new NetworkStream(connection, ownsSocket: true);
-        },
-    })
-    {
-        BaseAddress = new Uri("http://docker/v1.41/"),
-    };
+            BaseAddress = new Uri("http://docker/v1.41/"),
+        };
 
     /// <summary>Waits until the server responds.</summary>
     public async Task ConnectAsync(TimeSpan limit)

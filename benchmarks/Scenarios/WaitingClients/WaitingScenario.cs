@@ -38,7 +38,9 @@ internal static class WaitingScenario
             }
         }
 
-        Console.WriteLine($"| {clients} clients wait, {services} services | requests/s | p50 | p99 | slowest | processor time for each request |");
+        Console.WriteLine(
+            $"| {clients} clients wait, {services} services | requests/s | p50 | p99 | slowest | processor time for each request |"
+        );
         Console.WriteLine("|---|---|---|---|---|---|");
         foreach (MeasuredServer server in servers)
         {
@@ -48,6 +50,8 @@ internal static class WaitingScenario
         return 0;
 
         int Number(string name, int value) =>
-            Array.IndexOf(args, name) is var at and >= 0 && at + 1 < args.Length ? int.Parse(args[at + 1], CultureInfo.InvariantCulture) : value;
+            Array.IndexOf(args, name) is var at and >= 0 && at + 1 < args.Length
+                ? int.Parse(args[at + 1], CultureInfo.InvariantCulture)
+                : value;
     }
 }

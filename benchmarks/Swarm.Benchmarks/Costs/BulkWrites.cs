@@ -31,23 +31,33 @@ internal static class BulkWrites
     private static async Task<int> WriteAsync(ManagerCluster cluster, TimeSpan time)
     {
         long started = Stopwatch.GetTimestamp();
-        int[] objects = await System.Threading.Tasks.Task.WhenAll(Enumerable.Range(0, Callers).Select(async caller =>
-        {
-            int created = 0;
-            for (; Stopwatch.GetElapsedTime(started) < time; created += Objects)
-            {
-                await cluster.Leader.SubmitAsync("benchmark", tx =>
+        int[] objects = await System.Threading.Tasks.Task.WhenAll(
+            Enumerable
+                .Range(0, Callers)
+                .Select(async caller =>
                 {
-                    for (int i = 0; i < Objects; i++)
+                    int created = 0;
+                    for (; Stopwatch.GetElapsedTime(started) < time; created += Objects)
                     {
-                        var annotations = new Annotations { Name = $"bulk-{tx.EntryIndex}-{caller}-{i}" };
-                        tx.Create(new Config { Id = tx.Ids.NewId(), Spec = new ConfigSpec { Annotations = annotations } });
+                        await cluster.Leader.SubmitAsync("benchmark", tx =>
+                        {
+                            for (int i = 0; i < Objects; i++)
+                            {
+                                var annotations = new Annotations { Name = $"bulk-{tx.EntryIndex}-{caller}-{i}" };
+                                tx.Create(
+                                    new Config
+                                    {
+                                        Id = tx.Ids.NewId(),
+                                        Spec = new ConfigSpec { Annotations = annotations },
+                                    }
+                                );
+                            }
+                        });
                     }
-                });
-            }
 
-            return created;
-        }));
+                    return created;
+                })
+        );
         return objects.Sum();
     }
 }

@@ -36,13 +36,15 @@ internal sealed class Leader : IDisposable
         {
             for (int i = 0; i < Nodes; i++)
             {
-                tx.Create(new Node
-                {
-                    Id = tx.Ids.NewId(),
-                    Spec = new NodeSpec { Annotations = new Annotations { Name = $"node{i}" } },
-                    Description = new NodeDescription { Hostname = $"node{i}" },
-                    Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
-                });
+                tx.Create(
+                    new Node
+                    {
+                        Id = tx.Ids.NewId(),
+                        Spec = new NodeSpec { Annotations = new Annotations { Name = $"node{i}" } },
+                        Description = new NodeDescription { Hostname = $"node{i}" },
+                        Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
+                    }
+                );
             }
         });
         _agents = hasAgents ? new SimulatedAgents(_writer.Feed, Run) : null;
@@ -78,18 +80,22 @@ internal sealed class Leader : IDisposable
     /// <summary>Creates a service. All its tasks must get a node.</summary>
     public void CreateService(int tasks)
     {
-        Run(tx => tx.Create(new Service
-        {
-            Id = ServiceId,
-            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-            Spec = new ServiceSpec
-            {
-                Annotations = new Annotations { Name = "web" },
-                Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
-                Replicated = new ReplicatedService { Replicas = (ulong)tasks },
-                Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() },
-            },
-        }));
+        Run(tx =>
+            tx.Create(
+                new Service
+                {
+                    Id = ServiceId,
+                    SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                    Spec = new ServiceSpec
+                    {
+                        Annotations = new Annotations { Name = "web" },
+                        Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
+                        Replicated = new ReplicatedService { Replicas = (ulong)tasks },
+                        Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() },
+                    },
+                }
+            )
+        );
         Require(tasks, static t => t.ObservedState() == TaskState.Assigned, "have a node");
     }
 
@@ -104,9 +110,11 @@ internal sealed class Leader : IDisposable
             Service service = tx.Get<Service>(ServiceId)!;
             TaskSpec task = service.Spec.Task;
             ServiceSpec spec = service.Spec.WithTask(task.WithContainer(task.Container.WithImage("web:2")));
-            tx.Update(service
-                .WithSpec(_agents is null ? spec.WithUpdate(new UpdateConfig()) : spec)
-                .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex }));
+            tx.Update(
+                service
+                    .WithSpec(_agents is null ? spec.WithUpdate(new UpdateConfig()) : spec)
+                    .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex })
+            );
         });
         RunAgents();
         TaskState goal = _agents is null ? TaskState.Assigned : TaskState.Running;

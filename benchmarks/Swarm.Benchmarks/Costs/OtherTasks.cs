@@ -38,25 +38,27 @@ internal static class OtherTasks
         return Cost.Median(costs);
     }
 
-    private static Service CreateService(string id) => new()
-    {
-        Id = id,
-        SpecVersion = new ObjectVersion { Index = 1 },
-        Spec = new ServiceSpec
+    private static Service CreateService(string id) =>
+        new()
         {
-            Annotations = new Annotations { Name = id },
-            Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
-            Replicated = new ReplicatedService { Replicas = 1 },
-        },
-    };
+            Id = id,
+            SpecVersion = new ObjectVersion { Index = 1 },
+            Spec = new ServiceSpec
+            {
+                Annotations = new Annotations { Name = id },
+                Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
+                Replicated = new ReplicatedService { Replicas = 1 },
+            },
+        };
 
     // The command fails if a task has no node.
-    private static void Remove(Leader leader, Service[] services) => leader.Run(tx =>
-    {
-        foreach (Service service in services)
+    private static void Remove(Leader leader, Service[] services) =>
+        leader.Run(tx =>
         {
-            tx.Remove<ClusterTask>(tx.TasksBySlot(service.Id, 1).Single(static t => t.ObservedState() == TaskState.Assigned).Id);
-            tx.Remove<Service>(service.Id);
-        }
-    });
+            foreach (Service service in services)
+            {
+                tx.Remove<ClusterTask>(tx.TasksBySlot(service.Id, 1).Single(static t => t.ObservedState() == TaskState.Assigned).Id);
+                tx.Remove<Service>(service.Id);
+            }
+        });
 }

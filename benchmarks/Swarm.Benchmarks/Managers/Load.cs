@@ -13,8 +13,10 @@ internal static class Load
 
     private static readonly TimeSpan FirstWarmUp = TimeSpan.FromSeconds(10);
 
-    public static void PrintHead() => Console.WriteLine(
-        "| what | callers | per second | p50 ms | p99 ms | CPU us each | allocated kB each | paused by GC % |\n|---|---|---|---|---|---|---|---|");
+    public static void PrintHead() =>
+        Console.WriteLine(
+            "| what | callers | per second | p50 ms | p99 ms | CPU us each | allocated kB each | paused by GC % |\n|---|---|---|---|---|---|---|---|"
+        );
 
     /// <summary>Runs callers for 10 s without measuring. Before that, the runtime uses up to half of the CPU time for recompiling
     /// code.</summary>
@@ -49,7 +51,8 @@ internal static class Load
         double Percentile(int percent) => durations[(int)((long)durations.Length * percent / 100)];
         Console.WriteLine(
             $"| {what} | {callers} | {done / time.TotalSeconds:N0} | {Percentile(50):N2} | {Percentile(99):N2} | {cpu.TotalMicroseconds / done:N0} | {bytes / done / 1000:N1} "
-            + $"| {100 * paused / time:N0} |");
+                + $"| {100 * paused / time:N0} |"
+        );
     }
 
     private static async Task<List<double>> CallAsync(int number, long begin, long end, Func<int, Task> call)

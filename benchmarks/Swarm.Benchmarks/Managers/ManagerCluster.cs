@@ -60,11 +60,21 @@ internal sealed class ManagerCluster : IAsyncDisposable
     /// <summary>Creates an object that the benchmark can update.</summary>
     /// <returns>The id of the object.</returns>
     public Task<string> CreateAsync(string name, ByteString data) => Leader.SubmitAsync<string>("bench.create", tx =>
-    {
-        string id = tx.Ids.NewId();
-        tx.Create(new Config { Id = id, Spec = new ConfigSpec { Annotations = new Annotations { Name = name }, Data = data } });
-        return _ => id;
-    });
+        {
+            string id = tx.Ids.NewId();
+            tx.Create(
+                new Config
+                {
+                    Id = id,
+                    Spec = new ConfigSpec
+                    {
+                        Annotations = new Annotations { Name = name },
+                        Data = data,
+                    },
+                }
+            );
+            return _ => id;
+        });
 
     /// <summary>Waits until every manager has an object. So no manager is still catching up when the measurement starts.</summary>
     public async Task WaitForAllAsync(string id)
@@ -74,9 +84,7 @@ internal sealed class ManagerCluster : IAsyncDisposable
             using FeedReader feed = node.Manager!.Writer.Feed.Subscribe();
             while (node.Manager.Writer.Committed.Get<Config>(id) is null && await feed.WaitAsync())
             {
-                while (feed.TryRead(out _))
-                {
-                }
+                while (feed.TryRead(out _)) { }
             }
         }
     }
@@ -107,26 +115,29 @@ internal sealed class ManagerCluster : IAsyncDisposable
         var mailboxes = new ThreadPoolMailboxFactory();
         var directory = new NodeStateDirectory(Path.Combine(_directory, name), issuer);
         _directories.Add(directory);
-        _nodes.Add(new SwarmNode(
-            new SwarmNodeOptions
-            {
-                StateDirectory = directory.Path,
-                Hostname = name,
-                Listen = address,
-                ListenControlApi = Path.Combine(_directory, $"{name}.sock"),
-                JoinAddress = join,
-                JoinToken = token,
-                Availability = NodeSpec.Types.Availability.Drain,
-            },
-            new SwarmNodeDependencies
-            {
-                Executors = [new InProcessExecutor(mailboxes)],
-                Identity = directory,
-                Tasks = new FileTaskStateStore(directory.File("tasks.db"), mailboxes),
-                Issuer = issuer,
-                Mailboxes = mailboxes,
-                ManagerState = new ManagerStateDirectory(directory.Path),
-            }));
+        _nodes.Add(
+            new SwarmNode(
+                new SwarmNodeOptions
+                {
+                    StateDirectory = directory.Path,
+                    Hostname = name,
+                    Listen = address,
+                    ListenControlApi = Path.Combine(_directory, $"{name}.sock"),
+                    JoinAddress = join,
+                    JoinToken = token,
+                    Availability = NodeSpec.Types.Availability.Drain,
+                },
+                new SwarmNodeDependencies
+                {
+                    Executors = [new InProcessExecutor(mailboxes)],
+                    Identity = directory,
+                    Tasks = new FileTaskStateStore(directory.File("tasks.db"), mailboxes),
+                    Issuer = issuer,
+                    Mailboxes = mailboxes,
+                    ManagerState = new ManagerStateDirectory(directory.Path),
+                }
+            )
+        );
         await _nodes[^1].StartAsync();
         return address;
     }

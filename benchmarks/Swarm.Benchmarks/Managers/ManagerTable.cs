@@ -22,9 +22,13 @@ internal static class ManagerTable
         const int ObjectBytes = 1000;
         const int BulkObjects = 1000;
         TimeSpan time = TimeSpan.FromSeconds(args.Length > 0 ? double.Parse(args[0], CultureInfo.InvariantCulture) : 5);
-        Dictionary<string, int[]> rows = (args.Length > 1 ? args[1..] : ["three", "control", "bulk", "one"]).Select(r => r.Split(':'))
+        Dictionary<string, int[]> rows = (args.Length > 1 ? args[1..] : ["three", "control", "bulk", "one"])
+            .Select(r => r.Split(':'))
             .ToDictionary(r => r[0], r => r[1..].Select(c => int.Parse(c, CultureInfo.InvariantCulture)).ToArray());
-        string directory = Path.Combine(Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath(), $"swarm-bench-{Environment.ProcessId}");
+        string directory = Path.Combine(
+            Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath(),
+            $"swarm-bench-{Environment.ProcessId}"
+        );
         Load.PrintHead();
         if (rows.Keys.Any(r => r != "one"))
         {
@@ -60,10 +64,10 @@ internal static class ManagerTable
             ByteString[] data = [Data(ObjectBytes, 1), Data(ObjectBytes, 2)];
             int next = 0;
             Task Update(int caller) => leader.SubmitAsync("bench.update", tx =>
-            {
-                Config o = tx.Get<Config>(ids[caller])!;
-                tx.Update(o.WithSpec(o.Spec.WithData(data[++next & 1])));
-            });
+                {
+                    Config o = tx.Get<Config>(ids[caller])!;
+                    tx.Update(o.WithSpec(o.Spec.WithData(data[++next & 1])));
+                });
 
             await Load.WarmUpAsync(Update);
             foreach (int count in callers)
@@ -76,7 +80,9 @@ internal static class ManagerTable
         async Task ControlUpdatesAsync(ManagerCluster group, string what, int[] callers)
         {
             await using IRpcConnection connection = new GrpcConnector(RpcTrust.Unverified).Connect(
-                RpcAddress.FromSocketPath(group.ControlSocket), SwarmRoleNames.Manager);
+                RpcAddress.FromSocketPath(group.ControlSocket),
+                SwarmRoleNames.Manager
+            );
             var control = new Control.ControlClient(connection.Invoker);
             string[] ids = await ObjectsAsync(group, callers.Max(), 0);
             Config[] objects = [.. ids.Select(id => group.Leader.Committed.Get<Config>(id)!)];
@@ -86,7 +92,12 @@ internal static class ManagerTable
                 Config o = objects[caller];
                 ConfigSpec spec = o.Spec.Clone();
                 spec.Annotations.Labels["label"] = labels[o.Meta.Version.Index & 1];
-                var request = new UpdateConfigRequest { ConfigId = o.Id, ConfigVersion = o.Meta.Version, Spec = spec };
+                var request = new UpdateConfigRequest
+                {
+                    ConfigId = o.Id,
+                    ConfigVersion = o.Meta.Version,
+                    Spec = spec,
+                };
                 objects[caller] = (await control.UpdateConfigAsync(request)).Config;
             }
 
@@ -101,13 +112,19 @@ internal static class ManagerTable
         {
             int made = 0;
             Task Create(int caller) => group.Leader.SubmitAsync("bench.bulk", tx =>
-            {
-                for (int i = 0; i < BulkObjects; i++)
                 {
-                    string id = tx.Ids.NewId();
-                    tx.Create(new Config { Id = id, Spec = new ConfigSpec { Annotations = new Annotations { Name = $"bulk-{++made}" } } });
-                }
-            });
+                    for (int i = 0; i < BulkObjects; i++)
+                    {
+                        string id = tx.Ids.NewId();
+                        tx.Create(
+                            new Config
+                            {
+                                Id = id,
+                                Spec = new ConfigSpec { Annotations = new Annotations { Name = $"bulk-{++made}" } },
+                            }
+                        );
+                    }
+                });
 
             await Load.WarmUpAsync(Create);
             await Load.MeasureAsync(what, 8, time, BulkObjects, Create);

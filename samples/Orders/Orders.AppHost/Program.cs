@@ -11,7 +11,8 @@ IResourceBuilder<RedisResource> cache = builder.AddRedis("cache");
 builder.AddProject("worker", "../Orders.Worker/Orders.Worker.csproj").WithReference(cache).WaitFor(cache);
 
 // The cluster uses a new task only after its first successful probe. So no request fails during an update.
-builder.AddProject("web", "../Orders.Web/Orders.Web.csproj")
+builder
+    .AddProject("web", "../Orders.Web/Orders.Web.csproj")
     .WithReference(cache)
     .WaitFor(cache)
     .WithHttpEndpoint(port: 8080)

@@ -7,8 +7,10 @@ ConfigurationOptions options = ConfigurationOptions.Parse(builder.Configuration.
 options.AbortOnConnectFail = false;
 await using ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(options);
 IDatabase cache = redis.GetDatabase();
-string? version = typeof(Program).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
-    .FirstOrDefault(static a => a.Key == "AppVersion")?.Value;
+string? version = typeof(Program)
+    .Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
+    .FirstOrDefault(static a => a.Key == "AppVersion")
+    ?.Value;
 
 WebApplication app = builder.Build();
 app.MapGet("/", async () => $"version {version}, {(long)await cache.StringGetAsync("done")} orders\n");

@@ -23,68 +23,96 @@ internal static class CertificateCommands
     /// <param name="output">Receives the output.</param>
     /// <param name="time">The clock.</param>
     /// <returns>The command.</returns>
-    public static Command BuildRenew(StateDirectoryOptions directoryOptions, TextWriter output, TimeProvider time) => directoryOptions.CreateCommand(
-        "renew-certs", "Issue a new certificate for the manager, with the CA key from the store", [], (manager, _) =>
-        {
-            CertificateDirectory directory = Certificates(manager);
-            NodeCredentials old = Load(directory);
-            StoreView store = manager.Replay();
-            Cluster cluster = store.Get<Cluster>(old.Organization) ?? throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"the certificate belongs to the cluster {old.Organization}, which does not exist in the store");
-            if (cluster.RootCa is not { CaKey.IsEmpty: false } root)
+    public static Command BuildRenew(StateDirectoryOptions directoryOptions, TextWriter output, TimeProvider time) =>
+        directoryOptions.CreateCommand(
+            "renew-certs",
+            "Issue a new certificate for the manager, with the CA key from the store",
+            [],
+            (manager, _) =>
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the store does not contain the CA key, so no certificate can be issued");
-            }
+                CertificateDirectory directory = Certificates(manager);
+                NodeCredentials old = Load(directory);
+                StoreView store = manager.Replay();
+                Cluster cluster = store.Get<Cluster>(old.Organization)
+                    ?? throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"the certificate belongs to the cluster {old.Organization}, which does not exist in the store"
+                    );
+                if (cluster.RootCa is not { CaKey.IsEmpty: false } root)
+                {
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        "the store does not contain the CA key, so no certificate can be issued"
+                    );
+                }
 
-            if (store.Get<Node>(old.NodeId)?.Role != NodeRole.Manager)
-            {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"node {old.NodeId} is no longer a manager of the cluster");
-            }
+                if (store.Get<Node>(old.NodeId)?.Role != NodeRole.Manager)
+                {
+                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"node {old.NodeId} is no longer a manager of the cluster");
+                }
 
-            var authority = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
-            TimeSpan validity = cluster.Spec?.CaConfig?.NodeCertExpiry?.ToTimeSpan() ?? SwarmDefaults.NodeCertificateExpiry;
-            NodeCredentials renewed = authority.IssueCredentials(old.NodeId, NodeRole.Manager, old.Organization, validity, time.GetUtcNow());
-            directory.Save(renewed);
-            output.WriteLine($"The certificate of {renewed.NodeId} is valid until {renewed.NotAfter:u}");
-            return 0;
-        });
+                var authority = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
+                TimeSpan validity = cluster.Spec?.CaConfig?.NodeCertExpiry?.ToTimeSpan() ?? SwarmDefaults.NodeCertificateExpiry;
+                NodeCredentials renewed = authority.IssueCredentials(
+                    old.NodeId,
+                    NodeRole.Manager,
+                    old.Organization,
+                    validity,
+                    time.GetUtcNow()
+                );
+                directory.Save(renewed);
+                output.WriteLine($"The certificate of {renewed.NodeId} is valid until {renewed.NotAfter:u}");
+                return 0;
+            }
+        );
 
     /// <summary>Creates the command <c>downgrade-key</c>. It is for programs that can only read the older key format.</summary>
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
     /// <returns>The command.</returns>
-    public static Command BuildDowngrade(StateDirectoryOptions directoryOptions, TextWriter output) => directoryOptions.CreateCommand(
-        "downgrade-key", "Write the node's private key in the older format (SEC 1 instead of PKCS #8)", [], (manager, _) =>
-        {
-            CertificateDirectory directory = Certificates(manager);
-            NodeCredentials old = Load(directory);
-            string pem = old.Pair.KeyPem.ToStringUtf8();
-            if (pem.Contains(Downgraded, StringComparison.Ordinal))
+    public static Command BuildDowngrade(StateDirectoryOptions directoryOptions, TextWriter output) =>
+        directoryOptions.CreateCommand(
+            "downgrade-key",
+            "Write the node's private key in the older format (SEC 1 instead of PKCS #8)",
+            [],
+            (manager, _) =>
             {
-                output.WriteLine("The key already has the older format");
+                CertificateDirectory directory = Certificates(manager);
+                NodeCredentials old = Load(directory);
+                string pem = old.Pair.KeyPem.ToStringUtf8();
+                if (pem.Contains(Downgraded, StringComparison.Ordinal))
+                {
+                    output.WriteLine("The key already has the older format");
+                    return 0;
+                }
+
+                using var key = ECDsa.Create();
+                try
+                {
+                    key.ImportFromPem(pem);
+                }
+                catch (ArgumentException e)
+                {
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        "the node's key is not an elliptic-curve key, so there is no older format for it",
+                        e
+                    );
+                }
+
+                var pair = new CertificateKeyPair(old.Pair.CertificatePem, ByteString.CopyFromUtf8(key.ExportECPrivateKeyPem()));
+                directory.Save(NodeCredentials.Create(OperatingSystemCertificateIssuer.Instance, pair, old.RootPem));
+                output.WriteLine("The key has the older format now");
                 return 0;
             }
-
-            using var key = ECDsa.Create();
-            try
-            {
-                key.ImportFromPem(pem);
-            }
-            catch (ArgumentException e)
-            {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition,
-                    "the node's key is not an elliptic-curve key, so there is no older format for it", e);
-            }
-
-            var pair = new CertificateKeyPair(old.Pair.CertificatePem, ByteString.CopyFromUtf8(key.ExportECPrivateKeyPem()));
-            directory.Save(NodeCredentials.Create(OperatingSystemCertificateIssuer.Instance, pair, old.RootPem));
-            output.WriteLine("The key has the older format now");
-            return 0;
-        });
+        );
 
     private static CertificateDirectory Certificates(StoppedManager manager) =>
-        new(Path.Combine(manager.Directory, "certificates"), OperatingSystemCertificateIssuer.Instance) { Protector = manager.Keys?.Protector };
+        new(Path.Combine(manager.Directory, "certificates"), OperatingSystemCertificateIssuer.Instance)
+        {
+            Protector = manager.Keys?.Protector,
+        };
 
-    private static NodeCredentials Load(CertificateDirectory directory) => directory.Load() ?? throw new SwarmException(
-        SwarmErrorCode.NotFound, $"there is no certificate in {directory.Path}");
+    private static NodeCredentials Load(CertificateDirectory directory) =>
+        directory.Load() ?? throw new SwarmException(SwarmErrorCode.NotFound, $"there is no certificate in {directory.Path}");
 }

@@ -28,7 +28,10 @@ internal static class DecryptCommand
             string target = Path.GetFullPath(flags.GetValue(argument) ?? flags.GetValue(option)!);
             if (Directory.Exists(target) && Directory.EnumerateFileSystemEntries(target).Any())
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{target} is not empty. Use another directory with --output-dir");
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"{target} is not empty. Use another directory with --output-dir"
+                );
             }
 
             Write(manager, target);
@@ -53,6 +56,14 @@ internal static class DecryptCommand
         }
 
         LogEntry[] entries = [.. state.Entries.ToArray().Where(e => e.Index > state.Snapshot.Index)];
-        disk.Append(new Ready { Snapshot = snapshot, Entries = entries, HardState = state.HardState, MustSync = true });
+        disk.Append(
+            new Ready
+            {
+                Snapshot = snapshot,
+                Entries = entries,
+                HardState = state.HardState,
+                MustSync = true,
+            }
+        );
     }
 }

@@ -69,7 +69,9 @@ internal static class DumpLogCommand
             }
 
             ConfChange change = ConfChange.Decode(entry.Data.Span);
-            string member = change.Context.IsEmpty ? "" : " " + JsonFormatter.Default.Format(RaftMember.Parser.ParseFrom(change.Context.Span));
+            string member = change.Context.IsEmpty
+                ? ""
+                : " " + JsonFormatter.Default.Format(RaftMember.Parser.ParseFrom(change.Context.Span));
             return $"{change.Type} {change.NodeId:x}{member}";
         }
         catch (Exception e) when (e is FormatException or InvalidProtocolBufferException)

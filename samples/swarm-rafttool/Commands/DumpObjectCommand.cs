@@ -39,8 +39,11 @@ internal static class DumpObjectCommand
         return directoryOptions.CreateCommand("dump-object", Description, [type, id, name, redact], (manager, flags) =>
         {
             string kind = flags.GetRequiredValue(type);
-            Func<StoreView, IEnumerable<IStoreObject>> all = Kinds.GetValueOrDefault(kind) ?? throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"unknown type '{kind}'. Use one of these types: {string.Join(", ", Kinds.Keys)}");
+            Func<StoreView, IEnumerable<IStoreObject>> all = Kinds.GetValueOrDefault(kind)
+                ?? throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    $"unknown type '{kind}'. Use one of these types: {string.Join(", ", Kinds.Keys)}"
+                );
             (string? wantedId, string? wantedName) = (flags.GetValue(id), flags.GetValue(name));
             IStoreObject[] found =
             [

@@ -23,7 +23,9 @@ internal static class DumpSnapshotCommand
             if (covers.Index == 0)
             {
                 throw new SwarmException(
-                    SwarmErrorCode.NotFound, "there is no snapshot yet. The log contains all entries: print them with dump-wal");
+                    SwarmErrorCode.NotFound,
+                    "there is no snapshot yet. The log contains all entries: print them with dump-wal"
+                );
             }
 
             string voters = string.Join(',', covers.Configuration.Voters.Select(static v => $"{v:x}"));

@@ -15,8 +15,10 @@ internal static class VerifyCommand
     /// <param name="directoryOptions">The options for the state directory.</param>
     /// <param name="output">Receives the output.</param>
     /// <returns>The command.</returns>
-    public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output) => directoryOptions.CreateCommand(
-        "verify", "Read and check everything; the exit code is 1 if there are errors", [], (manager, _) => Run(manager, output));
+    public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output) =>
+        directoryOptions.CreateCommand("verify", "Read and check everything; the exit code is 1 if there are errors", [], (manager, _) =>
+            Run(manager, output)
+        );
 
     private static int Run(StoppedManager manager, TextWriter output)
     {
@@ -31,13 +33,17 @@ internal static class VerifyCommand
         (ulong last, ulong term) =
             entries.Length == 0 ? (state.Snapshot.Index, state.Snapshot.Term) : (entries[^1].Index, entries[^1].Term);
         output.WriteLine($"Last entry: {last}, term {term}");
-        output.WriteLine(state.Snapshot.Index == 0
-            ? "Snapshot  : none"
-            : $"Snapshot  : up to entry {state.Snapshot.Index}, term {state.Snapshot.Term}, {state.Snapshot.Configuration.Voters.Count} voters");
+        output.WriteLine(
+            state.Snapshot.Index == 0
+                ? "Snapshot  : none"
+                : $"Snapshot  : up to entry {state.Snapshot.Index}, term {state.Snapshot.Term}, {state.Snapshot.Configuration.Voters.Count} voters"
+        );
         if (manager.Recovery.TruncatedFile is { } file)
         {
-            output.WriteLine($"Incomplete: {file} from offset {manager.Recovery.TruncatedOffset} on. The next start truncates it. No " +
-                "acknowledged data is lost");
+            output.WriteLine(
+                $"Incomplete: {file} from offset {manager.Recovery.TruncatedOffset} on. The next start truncates it. No "
+                    + "acknowledged data is lost"
+            );
         }
 
         var unreadable = new SortedDictionary<ulong, string>();
@@ -56,16 +62,19 @@ internal static class VerifyCommand
         }
 
         var notes = new List<string>();
-        StoreView store = manager.Replay((index, why) =>
-        {
-            if (!unreadable.ContainsKey(index))
+        StoreView store = manager.Replay(
+            (index, why) =>
             {
-                notes.Add($"entry {index} has no effect: {why}");
+                if (!unreadable.ContainsKey(index))
+                {
+                    notes.Add($"entry {index} has no effect: {why}");
+                }
             }
-        });
+        );
         output.WriteLine(
             $"Objects   : {store.All<Node>().Count()} nodes, {store.All<Service>().Count()} services, {store.All<ClusterTask>().Count()} tasks, "
-            + $"{store.All<Network>().Count()} networks, {store.All<Secret>().Count()} secrets, {store.All<Config>().Count()} configs");
+                + $"{store.All<Network>().Count()} networks, {store.All<Secret>().Count()} secrets, {store.All<Config>().Count()} configs"
+        );
         foreach (string line in notes)
         {
             output.WriteLine("Note      : " + line);
@@ -80,9 +89,10 @@ internal static class VerifyCommand
         return wrong.Count == 0 ? 0 : App.Failure;
     }
 
-    private static string Keys(StoppedManager manager) => manager.Keys is not { } keys
-        ? "none, nothing is encrypted"
-        : $"{keys.KeyIds.Count} data key{(keys.IsRotating ? "s (key rotation is in progress)" : "")}, {(keys.IsLocked ? "locked" : "not locked")}";
+    private static string Keys(StoppedManager manager) =>
+        manager.Keys is not { } keys
+            ? "none, nothing is encrypted"
+            : $"{keys.KeyIds.Count} data key{(keys.IsRotating ? "s (key rotation is in progress)" : "")}, {(keys.IsLocked ? "locked" : "not locked")}";
 
     private static string? Problem(LogEntry entry)
     {

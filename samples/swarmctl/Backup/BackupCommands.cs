@@ -22,7 +22,9 @@ internal static class BackupCommands
         {
             var options = new SaveBackupOptions
             {
-                Overwrite = run.Get(force), OverwriteOtherCluster = run.Get(other), Key = Key(run.Get(key)),
+                Overwrite = run.Get(force),
+                OverwriteOtherCluster = run.Get(other),
+                Key = Key(run.Get(key)),
             };
             Print(run, await run.Client.Backups.SaveAsync(run.Get(file), options, run.Cancellation));
         });
@@ -54,9 +56,12 @@ internal static class BackupCommands
             RestoreSummary restored = await run.Client.Backups.RestoreAsync(run.Get(file), options, run.Cancellation);
             string resumed = restored.Resumed ? "continued an interrupted restore: " : "";
             string from = $"{restored.Backup.ClusterName} ({restored.Backup.ClusterId})";
-            run.Output.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"));
+            run.Output.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"
+                )
+            );
         });
     }
 
@@ -75,7 +80,10 @@ internal static class BackupCommands
         fields.AddIfSet("By", backup.Program);
         fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
         fields.Add("Size", Human.Bytes(backup.Bytes));
-        fields.Add("Objects", backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key))));
+        fields.Add(
+            "Objects",
+            backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key)))
+        );
         fields.WriteTo(run.Output);
     }
 
@@ -97,7 +105,8 @@ internal static class BackupCommands
                 Names.NodeName(node),
                 Wire.Name(node.Role),
                 Wire.Name(node.Spec?.Availability ?? Api.NodeSpec.Types.Availability.Active),
-                string.Join(' ', labels.OrderBy(static l => l.Key, StringComparer.Ordinal).Select(static l => $"{l.Key}={l.Value}")));
+                string.Join(' ', labels.OrderBy(static l => l.Key, StringComparer.Ordinal).Select(static l => $"{l.Key}={l.Value}"))
+            );
         }
 
         table.WriteTo(run.Output);

@@ -19,11 +19,18 @@ internal static class ClusterCaCommand
     public static Command Build(Cli cli, Argument<string> name)
     {
         Option<bool> rotate = new("--rotate") { Description = "Replace the root certificate and all certificates of the nodes" };
-        Option<string?> certificate = Flag.Text("--ca-cert", "File with the new root certificate. Default: the managers create one", "file");
+        Option<string?> certificate = Flag.Text(
+            "--ca-cert",
+            "File with the new root certificate. Default: the managers create one",
+            "file"
+        );
         Option<string?> key = Flag.Text("--ca-key", "File with the key of the new root certificate", "file");
         Option<TimeSpan?> expiry = Flag.Validity("--cert-expiry", "Validity of new certificates of nodes, at least 1h");
         Option<string[]> external = Flag.Texts(
-            "--external-ca", "Authority that signs for the managers: protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign,cacert=FILE", "authority");
+            "--external-ca",
+            "Authority that signs for the managers: protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign,cacert=FILE",
+            "authority"
+        );
         Option<bool> detach = new("--detach", "-d") { Description = "Do not wait until all nodes have new certificates" };
         Option<bool> quiet = new("--quiet", "-q") { Description = "Do not show progress" };
         return cli.CreateCommand(
@@ -36,13 +43,20 @@ internal static class ClusterCaCommand
                 bool isRotating = run.Get(rotate);
                 Cli.Require(
                     isRotating || (run.Get(certificate) is null && run.Get(key) is null),
-                    "--ca-cert and --ca-key replace the root certificate: add --rotate");
-                Cli.Require(run.Get(key) is null || run.Get(certificate) is not null, "--ca-key needs the certificate of this key: add --ca-cert FILE");
+                    "--ca-cert and --ca-key replace the root certificate: add --rotate"
+                );
+                Cli.Require(
+                    run.Get(key) is null || run.Get(certificate) is not null,
+                    "--ca-key needs the certificate of this key: add --ca-cert FILE"
+                );
                 bool isExternalSet = run.Result.IsSet(external);
                 if (isRotating || isExternalSet || run.Get(expiry) is not null)
                 {
                     (ByteString newCertificate, ByteString newKey) = (Read(run.Get(certificate)), Read(run.Get(key)));
-                    ExternalCA[] authorities = [.. (run.Get(external) ?? []).Select(static text => ExternalCaText.Parse(text, File.ReadAllText))];
+                    ExternalCA[] authorities =
+                    [
+                        .. (run.Get(external) ?? []).Select(static text => ExternalCaText.Parse(text, File.ReadAllText)),
+                    ];
                     cluster = await run.Client.Clusters.UpdateAsync(
                         cluster.Id,
                         spec =>
@@ -65,17 +79,23 @@ internal static class ClusterCaCommand
                                 config.NodeCertExpiry = Duration.FromTimeSpan(validity);
                             }
                         },
-                        cancellationToken: run.Cancellation);
+                        cancellationToken: run.Cancellation
+                    );
                 }
 
                 if (isRotating && !run.Get(detach))
                 {
                     cluster = await WaitAsync(run, cluster.Id, isQuiet: run.Get(quiet));
                 }
-                else if (!run.Get(quiet) && RootRotationProgress.Of(
-                    OperatingSystemCertificateIssuer.Instance,
-                    cluster,
-                    await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation)) is { } progress)
+                else if (
+                    !run.Get(quiet)
+                    && RootRotationProgress.Of(
+                        OperatingSystemCertificateIssuer.Instance,
+                        cluster,
+                        await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation)
+                    )
+                        is { } progress
+                )
                 {
                     run.Cli.Error.WriteLine(Format(progress));
                 }
@@ -84,7 +104,8 @@ internal static class ClusterCaCommand
                 {
                     run.Output.Write((cluster.RootCa?.CaCert ?? ByteString.Empty).ToStringUtf8());
                 }
-            });
+            }
+        );
     }
 
     /// <summary>Formats the progress as one line.</summary>
@@ -113,7 +134,8 @@ internal static class ClusterCaCommand
 
                 last = line;
             }),
-            run.Cancellation);
+            run.Cancellation
+        );
     }
 
     private static string Names(IReadOnlyList<Node> nodes)

@@ -15,8 +15,14 @@ internal static class ClientCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "client", "Manage programs and people that use the cluster from other machines", Create(cli), List(cli), Revoke(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "client",
+            "Manage programs and people that use the cluster from other machines",
+            Create(cli),
+            List(cli),
+            Revoke(cli)
+        );
 
     private static Command Create(Cli cli)
     {
@@ -51,13 +57,20 @@ internal static class ClientCommands
         return cli.CreateCommand("ls", "List clients", flags.Symbols, async run =>
         {
             ClientInfo[] clients = Names.Sort(await run.Client.Clients.ListAsync(run.Cancellation), static c => c.Name);
-            run.PrintList(flags, clients, static c => c.Id, () => TextTable.Of(
+            run.PrintList(
+                flags,
                 clients,
-                ("ID", static c => c.Id),
-                ("Name", static c => c.Name),
-                ("Access", static c => c.ReadOnly ? "read-only" : "full"),
-                ("Created", c => Human.Ago(c.CreatedAt, run.Now)),
-                ("Expires", c => Remaining(c.ExpiresAt, run.Now))));
+                static c => c.Id,
+                () =>
+                    TextTable.Of(
+                        clients,
+                        ("ID", static c => c.Id),
+                        ("Name", static c => c.Name),
+                        ("Access", static c => c.ReadOnly ? "read-only" : "full"),
+                        ("Created", c => Human.Ago(c.CreatedAt, run.Now)),
+                        ("Expires", c => Remaining(c.ExpiresAt, run.Now))
+                    )
+            );
         });
     }
 
@@ -71,7 +84,8 @@ internal static class ClientCommands
         });
     }
 
-    private static string Remaining(Timestamp? end, DateTimeOffset now) => end.ToTime() is not { } time ? ""
+    private static string Remaining(Timestamp? end, DateTimeOffset now) =>
+        end.ToTime() is not { } time ? ""
         : time <= now ? "expired"
         : "in " + Human.FormatDuration(time - now).ToLowerInvariant();
 

@@ -16,21 +16,24 @@ internal static class ClusterCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "cluster",
-        "Cluster management",
-        ClusterCaCommand.Build(cli, Name()),
-        Inspect(cli),
-        List(cli),
-        UnlockKey(cli),
-        Update(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "cluster",
+            "Cluster management",
+            ClusterCaCommand.Build(cli, Name()),
+            Inspect(cli),
+            List(cli),
+            UnlockKey(cli),
+            Update(cli)
+        );
 
-    private static Argument<string> Name() => new("cluster name")
-    {
-        Description = "ID or name of the cluster (the name is always \"default\")",
-        Arity = ArgumentArity.ZeroOrOne,
-        DefaultValueFactory = static _ => SwarmDefaults.ClusterName,
-    };
+    private static Argument<string> Name() =>
+        new("cluster name")
+        {
+            Description = "ID or name of the cluster (the name is always \"default\")",
+            Arity = ArgumentArity.ZeroOrOne,
+            DefaultValueFactory = static _ => SwarmDefaults.ClusterName,
+        };
 
     private static Command Inspect(Cli cli)
     {
@@ -114,7 +117,12 @@ internal static class ClusterCommands
         return cli.CreateCommand("ls", "List clusters", flags.Symbols, async run =>
         {
             IReadOnlyList<Cluster> clusters = await run.Client.Clusters.ListAsync(cancellationToken: run.Cancellation);
-            run.PrintList(flags, clusters, static c => c.Id, () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", ObjectNaming.GetName)));
+            run.PrintList(
+                flags,
+                clusters,
+                static c => c.Id,
+                () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", ObjectNaming.GetName))
+            );
         });
     }
 
@@ -137,20 +145,33 @@ internal static class ClusterCommands
             Description = "Lock the managers: each start of a manager then needs the unlock key (--autolock=false to unlock)",
         };
         Option<TimeSpan?> expiry = Flag.Validity(
-            "--certexpiry", "Duration node certificates will be valid for, at least 1h (default 2160h0m0s)");
+            "--certexpiry",
+            "Duration node certificates will be valid for, at least 1h (default 2160h0m0s)"
+        );
         Option<TimeSpan?> heartbeat = Flag.Duration("--heartbeatperiod", "Time between the heartbeats of a node (default 5s)");
         Option<string?> driver = Flag.Text("--log-driver", "Default log driver of tasks", "driver");
         Option<string[]> options = Flag.Pairs("--log-opt", "Options of the default log driver");
         Option<string?> rotate = Flag.OneOf(
-            "--rotate-join-token", "Create a new join token: worker, manager or all", "worker", "manager", "all");
+            "--rotate-join-token",
+            "Create a new join token: worker, manager or all",
+            "worker",
+            "manager",
+            "all"
+        );
         Option<bool> rotateKey = new("--rotate-unlock-key") { Description = "Rotate the unlock key of the managers" };
         Option<long?> history = Flag.Value(
             "--taskhistory",
             "Number of historic task entries to retain per slot or node",
             "number",
-            static t => Parse.Number(t, -1, long.MaxValue));
+            static t => Parse.Number(t, -1, long.MaxValue)
+        );
         Option<string?> workers = Flag.OneOf(
-            "--worker-clients", "Allow programs on workers to use the control API", "none", WorkerClients.ReadOnly, WorkerClients.Full);
+            "--worker-clients",
+            "Allow programs on workers to use the control API",
+            "none",
+            WorkerClients.ReadOnly,
+            WorkerClients.Full
+        );
         var acme = new AcmeFlags();
         return cli.CreateCommand(
             "update",
@@ -162,7 +183,8 @@ internal static class ClusterCommands
                 bool isLocked = run.Get(autolock) ?? cluster.Spec.EncryptionConfig?.AutoLockManagers ?? false;
                 Cli.Require(
                     isLocked || !run.Get(rotateKey),
-                    "the managers are not locked, so there is no unlock key to rotate: add --autolock to lock them");
+                    "the managers are not locked, so there is no unlock key to rotate: add --autolock to lock them"
+                );
                 string? token = run.Get(rotate);
                 var rotation = new KeyRotation
                 {
@@ -204,7 +226,8 @@ internal static class ClusterCommands
                         (spec.TaskDefaults ??= new()).LogDriver = log;
                     },
                     rotation,
-                    run.Cancellation);
+                    run.Cancellation
+                );
                 run.Output.WriteLine(updated.Id);
                 JoinTokens tokens = updated.RootCa?.JoinTokens ?? new JoinTokens();
                 if (rotation.WorkerJoinToken)
@@ -217,11 +240,15 @@ internal static class ClusterCommands
                     run.Output.WriteLine($"Join token of managers: {tokens.Manager}");
                 }
 
-                if ((run.Get(autolock) == true || run.Get(rotateKey)) && await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation) is { } key)
+                if (
+                    (run.Get(autolock) == true || run.Get(rotateKey))
+                    && await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation) is { } key
+                )
                 {
                     run.Output.WriteLine($"Unlock key: {key.Text}");
                     run.Output.WriteLine("Store this key outside the cluster. Each start of a manager needs it.");
                 }
-            });
+            }
+        );
     }
 }

@@ -77,7 +77,8 @@ internal sealed class CommandPosition
 
             // The last argument can have several values.
             IList<Argument> arguments = Command.Arguments;
-            Argument? argument = _arguments < arguments.Count ? arguments[_arguments]
+            Argument? argument =
+                _arguments < arguments.Count ? arguments[_arguments]
                 : arguments.Count > 0 && arguments[^1].Arity.MaximumNumberOfValues > 1 ? arguments[^1]
                 : null;
             return argument?.Name ?? "";
@@ -103,7 +104,7 @@ internal sealed class CommandPosition
         }
 
         return start.StartsWith('-') && !_hasOnlyArguments
-            ? Options.Where(static o => !o.Hidden).Select(static o => new CompletionWord(o.Name, o.Description ?? ""))
+                ? Options.Where(static o => !o.Hidden).Select(static o => new CompletionWord(o.Name, o.Description ?? ""))
             : _arguments > 0 ? []
             : Command.Subcommands.Where(static c => !c.Hidden).Select(static c => new CompletionWord(c.Name, c.Description ?? ""));
     }

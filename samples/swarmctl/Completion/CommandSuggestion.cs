@@ -41,8 +41,10 @@ internal static class CommandSuggestion
             return null;
         }
 
-        if (command is RootCommand
-            && (_habits.TryGetValue(string.Join(' ', words.Take(2)), out string? habit) || _habits.TryGetValue(words[0], out habit)))
+        if (
+            command is RootCommand
+            && (_habits.TryGetValue(string.Join(' ', words.Take(2)), out string? habit) || _habits.TryGetValue(words[0], out habit))
+        )
         {
             return habit;
         }

@@ -32,7 +32,8 @@ internal static class CompletionCommand
             "Complete commands, flags and names of objects in a shell",
             Script("bash", ShellScripts.Bash),
             Script("fish", ShellScripts.Fish),
-            Script("zsh", ShellScripts.Zsh));
+            Script("zsh", ShellScripts.Zsh)
+        );
     }
 
     /// <summary>Creates the hidden command <c>__complete</c>, which prints the words that can follow.</summary>
@@ -44,26 +45,34 @@ internal static class CompletionCommand
         Argument<string[]> words = new("words") { Arity = ArgumentArity.ZeroOrMore };
         var command = new Command("__complete") { words };
         command.Hidden = true;
-        command.SetAction(async (result, cancellationToken) =>
-        {
-            string[] all = result.GetValue(words) ?? [];
-            string start = all.Length == 0 || all[^1] == "=" ? "" : all[^1];
-            string[] before = all.Length == 0 ? [] : all[..^1];
-            var position = new CommandPosition(root, before);
-            IEnumerable<CompletionWord> found = position.GetWords(start)
-                .Concat(await ReadNamesAsync(cli, root.Parse(before), position, start, cancellationToken));
-            foreach (CompletionWord word in found.Where(w => w.Value.StartsWith(start, StringComparison.Ordinal)))
+        command.SetAction(
+            async (result, cancellationToken) =>
             {
-                cli.Output.WriteLine($"{word.Value}\t{word.Description}");
-            }
+                string[] all = result.GetValue(words) ?? [];
+                string start = all.Length == 0 || all[^1] == "=" ? "" : all[^1];
+                string[] before = all.Length == 0 ? [] : all[..^1];
+                var position = new CommandPosition(root, before);
+                IEnumerable<CompletionWord> found = position
+                    .GetWords(start)
+                    .Concat(await ReadNamesAsync(cli, root.Parse(before), position, start, cancellationToken));
+                foreach (CompletionWord word in found.Where(w => w.Value.StartsWith(start, StringComparison.Ordinal)))
+                {
+                    cli.Output.WriteLine($"{word.Value}\t{word.Description}");
+                }
 
-            return 0;
-        });
+                return 0;
+            }
+        );
         return command;
     }
 
     private static async Task<IEnumerable<CompletionWord>> ReadNamesAsync(
-        Cli cli, ParseResult connection, CommandPosition position, string start, CancellationToken cancellationToken)
+        Cli cli,
+        ParseResult connection,
+        CommandPosition position,
+        string start,
+        CancellationToken cancellationToken
+    )
     {
         if (position.Kind.Length == 0 || start.StartsWith('-'))
         {

@@ -28,15 +28,26 @@ internal static class ObjectNames
             "secret" => Of(await client.Secrets.ListAsync(cancellationToken: cancellationToken)),
             "config" => Of(await client.Configs.ListAsync(cancellationToken: cancellationToken)),
             "cluster" => Of(await client.Clusters.ListAsync(cancellationToken: cancellationToken)),
-            "node" => (await client.Nodes.ListAsync(cancellationToken: cancellationToken))
-                .Select(static n => new CompletionWord(Names.NodeName(n) is { Length: > 0 } name ? name : n.Id, n.Id)),
+            "node" => (await client.Nodes.ListAsync(cancellationToken: cancellationToken)).Select(static n => new CompletionWord(
+                Names.NodeName(n) is { Length: > 0 } name ? name : n.Id,
+                n.Id
+            )),
             "task" => OfTasks(await client.Tasks.ListAsync(cancellationToken: cancellationToken)),
-            RunningTask => OfTasks((await client.Tasks.ListAsync(cancellationToken: cancellationToken))
-                .Where(static t => t.ObservedState() == TaskState.Running)),
-            "stack" => (await client.ListStacksAsync(cancellationToken)).Select(static s => new CompletionWord(s.Name, $"{s.Services} services")),
+            RunningTask => OfTasks(
+                (await client.Tasks.ListAsync(cancellationToken: cancellationToken)).Where(static t =>
+                    t.ObservedState() == TaskState.Running
+                )
+            ),
+            "stack" => (await client.ListStacksAsync(cancellationToken)).Select(static s => new CompletionWord(
+                s.Name,
+                $"{s.Services} services"
+            )),
             "client" => (await client.Clients.ListAsync(cancellationToken)).Select(static c => new CompletionWord(c.Name, c.Id)),
             "image" => (await client.Images.ListAsync(cancellationToken: cancellationToken).ToArrayAsync(cancellationToken))
-                .SelectMany(static r => r.Images).SelectMany(static i => i.Names).Distinct().Select(static n => new CompletionWord(n, "")),
+                .SelectMany(static r => r.Images)
+                .SelectMany(static i => i.Names)
+                .Distinct()
+                .Select(static n => new CompletionWord(n, "")),
             _ => [],
         };
 

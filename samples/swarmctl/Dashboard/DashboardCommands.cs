@@ -24,15 +24,18 @@ internal static class DashboardCommands
             try
             {
                 link = await new DashboardLinks.DashboardLinksClient(run.Client.Invoker).CreateAsync(
-                    new CreateDashboardLinkRequest { ReadOnly = run.Get(readOnly) }, cancellationToken: run.Cancellation);
+                    new CreateDashboardLinkRequest { ReadOnly = run.Get(readOnly) },
+                    cancellationToken: run.Cancellation
+                );
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     "this manager has no dashboard. Add --dashboard to the options of its swarmd (in the Debian package: /etc/swarmd/options) and restart "
-                    + "it, or use another manager",
-                    e);
+                        + "it, or use another manager",
+                    e
+                );
             }
             catch (RpcException e)
             {

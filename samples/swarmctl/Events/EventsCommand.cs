@@ -24,10 +24,35 @@ internal static class EventsCommand
         ["type"] = FilterFlag.ValuesOf<ObjectKind>(),
         ["event"] =
         [
-            "create", "update", "remove",
-            "assigned", "wait", "running", "stop", "complete", "shutdown", "failed", "rejected", "orphaned",
-            "update-started", "update-completed", "update-paused", "rollback-started", "rollback-completed", "rollback-paused",
-            "unknown", "down", "ready", "disconnected", "active", "pause", "drain", "promote", "demote", "lead", "problem",
+            "create",
+            "update",
+            "remove",
+            "assigned",
+            "wait",
+            "running",
+            "stop",
+            "complete",
+            "shutdown",
+            "failed",
+            "rejected",
+            "orphaned",
+            "update-started",
+            "update-completed",
+            "update-paused",
+            "rollback-started",
+            "rollback-completed",
+            "rollback-paused",
+            "unknown",
+            "down",
+            "ready",
+            "disconnected",
+            "active",
+            "pause",
+            "drain",
+            "promote",
+            "demote",
+            "lead",
+            "problem",
         ],
     };
 
@@ -64,7 +89,8 @@ internal static class EventsCommand
             ("name", Structs.Text(found.Name)),
             ("text", Structs.Text(found.Text)),
             ("service", Structs.Text(found.Service)),
-            ("node", Structs.Text(found.Node)));
+            ("node", Structs.Text(found.Node))
+        );
         if (format.IsJson(run.Result))
         {
             run.Output.WriteLine(Json.FormatLine(message));

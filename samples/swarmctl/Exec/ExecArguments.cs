@@ -13,11 +13,12 @@ internal static class ExecArguments
 
     /// <summary>Creates the argument for the program.</summary>
     /// <returns>The argument.</returns>
-    public static Argument<string[]> Create() => new(Name)
-    {
-        Description = "Program to start in the task, and its arguments. They follow the task and all flags",
-        Arity = ArgumentArity.OneOrMore,
-    };
+    public static Argument<string[]> Create() =>
+        new(Name)
+        {
+            Description = "Program to start in the task, and its arguments. They follow the task and all flags",
+            Arity = ArgumentArity.OneOrMore,
+        };
 
     /// <summary>Marks the words that are not flags of this tool.</summary>
     /// <param name="root">The root command.</param>

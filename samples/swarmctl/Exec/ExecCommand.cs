@@ -19,7 +19,10 @@ internal static class ExecCommand
     /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
-        Argument<string> id = new(ObjectNames.RunningTask + " ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
+        Argument<string> id = new(ObjectNames.RunningTask + " ID")
+        {
+            Description = "ID of the task. The first 4 characters of the ID are enough",
+        };
         Argument<string[]> program = ExecArguments.Create();
         Option<bool> interactive = new("--interactive", "-i") { Description = "Pass on the standard input" };
         Option<bool> tty = new("--tty", "-t") { Description = "Give the program a terminal" };
@@ -46,14 +49,20 @@ internal static class ExecCommand
     }
 
     private static async Task<int> ConnectAsync(
-        Invocation run, TaskExec exec, StandardStreams streams, bool isInteractive, bool hasTerminal)
+        Invocation run,
+        TaskExec exec,
+        StandardStreams streams,
+        bool isInteractive,
+        bool hasTerminal
+    )
     {
         CancellationToken cancellationToken = run.Cancellation;
         // Without -i, nobody reads Ctrl-C from the terminal, so it must end this command.
         using RawMode? raw = hasTerminal && isInteractive ? RawMode.Enter() : null;
-        using PosixSignalRegistration? resized = hasTerminal && !OperatingSystem.IsWindows()
-            ? PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => exec.ResizeAsync(GetTerminalSize(), cancellationToken))
-            : null;
+        using PosixSignalRegistration? resized =
+            hasTerminal && !OperatingSystem.IsWindows()
+                ? PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => exec.ResizeAsync(GetTerminalSize(), cancellationToken))
+                : null;
         if (isInteractive)
         {
             // A read of a terminal cannot be cancelled. It ends with this process.

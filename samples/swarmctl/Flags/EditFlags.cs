@@ -12,7 +12,12 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="keyOf">Gets the part of a value that identifies it.</param>
 /// <param name="keyName">The name of this part in the help.</param>
 internal sealed class EditFlags(
-    Func<string, string, Option<string[]>> create, string name, string values, Func<string, string> keyOf, string keyName = "name")
+    Func<string, string, Option<string[]>> create,
+    string name,
+    string values,
+    Func<string, string> keyOf,
+    string keyName = "name"
+)
 {
     private readonly Option<string[]> _add = create(name + "-add", $"Add or change {values}");
 

@@ -38,7 +38,10 @@ internal sealed class FilterFlag
             string value = text[(separator + 1)..];
             if (values is not null && values.TryGetValue(key, out string[]? valid))
             {
-                Cli.Require(valid.Contains(value, StringComparer.OrdinalIgnoreCase), $"use {key} with one of the values {string.Join(", ", valid)}");
+                Cli.Require(
+                    valid.Contains(value, StringComparer.OrdinalIgnoreCase),
+                    $"use {key} with one of the values {string.Join(", ", valid)}"
+                );
             }
 
             if (key == Until)
@@ -86,7 +89,8 @@ internal sealed class FilterFlag
     public static bool HasLabel(IDictionary<string, string>? labels, string filter)
     {
         (string key, string value) = SpecText.ParsePair(filter);
-        return labels is not null && labels.TryGetValue(key, out string? actual)
+        return labels is not null
+            && labels.TryGetValue(key, out string? actual)
             && (!filter.Contains('=', StringComparison.Ordinal) || actual == value);
     }
 
@@ -97,19 +101,21 @@ internal sealed class FilterFlag
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o, Func<string, string, bool>? matches = null) =>
         Matches(run, (key, value) => key switch
-        {
-            "id" => o.Id.StartsWith(value, StringComparison.Ordinal),
-            "name" => ObjectNaming.GetName(o).StartsWith(value, StringComparison.Ordinal),
-            Label => HasLabel(o.GetAnnotations()?.Labels, value),
-            _ => matches?.Invoke(key, value) == true,
-        });
+            {
+                "id" => o.Id.StartsWith(value, StringComparison.Ordinal),
+                "name" => ObjectNaming.GetName(o).StartsWith(value, StringComparison.Ordinal),
+                Label => HasLabel(o.GetAnnotations()?.Labels, value),
+                _ => matches?.Invoke(key, value) == true,
+            });
 
     /// <summary>Checks whether an object matches all filters of the user.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="matches">Checks one filter.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, Func<string, string, bool> matches) =>
-        (run.Get(Option) ?? []).GroupBy(static f => f.Key).All(group => _allMatch.Contains(group.Key)
-            ? group.All(f => matches(f.Key, f.Value))
-            : group.Any(f => matches(f.Key, f.Value)));
+        (run.Get(Option) ?? [])
+            .GroupBy(static f => f.Key)
+            .All(group =>
+                _allMatch.Contains(group.Key) ? group.All(f => matches(f.Key, f.Value)) : group.Any(f => matches(f.Key, f.Value))
+            );
 }

@@ -47,7 +47,8 @@ internal static class Flag
         {
             Description = description,
             HelpName = "word",
-            CustomParser = result => ParseOrReport(result, name, text => words.Contains(text) || hidden.Contains(text) ? text : throw Invalid(words)),
+            CustomParser = result =>
+                ParseOrReport(result, name, text => words.Contains(text) || hidden.Contains(text) ? text : throw Invalid(words)),
         };
         option.CompletionSources.Add(words);
         return option;
@@ -61,7 +62,8 @@ internal static class Flag
     /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
     /// <returns>The option.</returns>
     public static Option<T?> Parsed<T>(string name, string description, string valueName, Func<string, T> parse)
-        where T : class => new(name)
+        where T : class =>
+        new(name)
         {
             Description = description,
             HelpName = valueName,
@@ -76,7 +78,8 @@ internal static class Flag
     /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
     /// <returns>The option.</returns>
     public static Option<T?> Value<T>(string name, string description, string valueName, Func<string, T> parse)
-        where T : struct => new(name)
+        where T : struct =>
+        new(name)
         {
             Description = description,
             HelpName = valueName,
@@ -120,10 +123,10 @@ internal static class Flag
     /// <param name="description">One line of help.</param>
     /// <returns>The option. Each value is KEY=VALUE, or KEY for a key with an empty value.</returns>
     public static Option<string[]> Pairs(string name, string description) => Many<string>(name, description, "KEY=VALUE", static text =>
-    {
-        Cli.Require(text.Length > 0 && text[0] != '=', "use KEY=VALUE");
-        return [text];
-    });
+        {
+            Cli.Require(text.Length > 0 && text[0] != '=', "use KEY=VALUE");
+            return [text];
+        });
 
     /// <summary>
     /// Creates a flag for values that never contain a comma. The user can repeat the flag, or separate the values with commas. An empty
@@ -143,15 +146,17 @@ internal static class Flag
     /// <param name="valueName">The name of one value in the help.</param>
     /// <param name="parse">Parses the text after the flag. A <see cref="SwarmException"/> describes the valid format.</param>
     /// <returns>The option.</returns>
-    public static Option<T[]> Many<T>(string name, string description, string valueName, Func<string, IEnumerable<T>> parse) => new(name)
-    {
-        Description = description,
-        HelpName = valueName,
-        Arity = ArgumentArity.OneOrMore,
-        CustomParser = result => result.Tokens is [{ Value: "" }]
-            ? []
-            : [.. result.Tokens.SelectMany(token => ParseOrReport(result, name, token.Value, text => parse(text).ToArray()) ?? [])],
-    };
+    public static Option<T[]> Many<T>(string name, string description, string valueName, Func<string, IEnumerable<T>> parse) =>
+        new(name)
+        {
+            Description = description,
+            HelpName = valueName,
+            Arity = ArgumentArity.OneOrMore,
+            CustomParser = result =>
+                result.Tokens is [{ Value: "" }]
+                    ? []
+                    : [.. result.Tokens.SelectMany(token => ParseOrReport(result, name, token.Value, text => parse(text).ToArray()) ?? [])],
+        };
 
     /// <summary>Checks whether the user set a flag.</summary>
     /// <param name="result">The parsed command line.</param>

@@ -71,9 +71,9 @@ internal sealed class PruneFlags
     /// <param name="o">The object.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o) => _filter.Matches(run, (key, value) => key switch
-    {
-        FilterFlag.Label => FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
-        FilterFlag.NoLabel => !FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
-        _ => o.Meta?.CreatedAt.ToTime() < LogStart.Parse(value).Get(run.Now),
-    });
+            {
+                FilterFlag.Label => FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
+                FilterFlag.NoLabel => !FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
+                _ => o.Meta?.CreatedAt.ToTime() < LogStart.Parse(value).Get(run.Now),
+            });
 }

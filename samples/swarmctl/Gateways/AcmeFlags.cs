@@ -11,9 +11,21 @@ internal sealed class AcmeFlags
     private const string ContactLabel = "swarm.acme.contact";
     private const string RootLabel = "swarm.acme.root";
 
-    private readonly Option<string?> _url = Flag.Text("--acme-url", "Directory of the authority for host names (default: Let's Encrypt)", "url");
-    private readonly Option<string?> _contact = Flag.Text("--acme-contact", "E-mail address that the authority for host names gets", "address");
-    private readonly Option<string?> _root = Flag.Text("--acme-root", "File with the root certificate for connections to this authority", "path");
+    private readonly Option<string?> _url = Flag.Text(
+        "--acme-url",
+        "Directory of the authority for host names (default: Let's Encrypt)",
+        "url"
+    );
+    private readonly Option<string?> _contact = Flag.Text(
+        "--acme-contact",
+        "E-mail address that the authority for host names gets",
+        "address"
+    );
+    private readonly Option<string?> _root = Flag.Text(
+        "--acme-root",
+        "File with the root certificate for connections to this authority",
+        "path"
+    );
 
     /// <summary>Gets all flags.</summary>
     public IEnumerable<Option> All => [_url, _contact, _root];
@@ -23,7 +35,9 @@ internal sealed class AcmeFlags
     /// <param name="spec">The spec of the cluster.</param>
     public static void AddFields(FieldList fields, ClusterSpec spec)
     {
-        foreach ((string label, string heading) in new[] { (UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names") })
+        foreach (
+            (string label, string heading) in new[] { (UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names") }
+        )
         {
             if (spec.Annotations?.Labels.GetValueOrDefault(label) is { } value)
             {

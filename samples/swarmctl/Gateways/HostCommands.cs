@@ -27,14 +27,22 @@ internal static class HostCommands
         return cli.CreateCommand("ls", "List host names with their certificates and problems", flags.Symbols, async run =>
         {
             HostStatus[] hosts = Names.Sort(await ReadAsync(run), static h => h.Host);
-            run.PrintList(flags, hosts, static h => h.Host, () => TextTable.Of(
-                    hosts,
-                    ("Host", static h => h.Host),
-                    ("Services", static h => string.Join(",", h.Services)),
-                    ("Certificate", h => Describe(h, run.Now)),
-                    ("Expires", static h => Format(h.ExpiresAt)),
-                    ("Next Request", static h => Format(h.NextAttemptAt)))
-                .AddColumn("Problem", hosts.Select(static h => h.Problem), isShown: hosts.Any(static h => h.Problem.Length > 0)));
+            run.PrintList(
+                flags,
+                hosts,
+                static h => h.Host,
+                () =>
+                    TextTable
+                        .Of(
+                            hosts,
+                            ("Host", static h => h.Host),
+                            ("Services", static h => string.Join(",", h.Services)),
+                            ("Certificate", h => Describe(h, run.Now)),
+                            ("Expires", static h => Format(h.ExpiresAt)),
+                            ("Next Request", static h => Format(h.NextAttemptAt))
+                        )
+                        .AddColumn("Problem", hosts.Select(static h => h.Problem), isShown: hosts.Any(static h => h.Problem.Length > 0))
+            );
         });
     }
 
@@ -43,8 +51,12 @@ internal static class HostCommands
         try
         {
             ListResourcesResponse response = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
-                new ListResourcesRequest { Filters = new() { Kind = Kind } }, cancellationToken: run.Cancellation);
-            return response.Resources.Where(static r => r.Payload?.Is(HostStatus.Descriptor) == true).Select(static r => r.Payload.Unpack<HostStatus>());
+                new ListResourcesRequest { Filters = new() { Kind = Kind } },
+                cancellationToken: run.Cancellation
+            );
+            return response
+                .Resources.Where(static r => r.Payload?.Is(HostStatus.Descriptor) == true)
+                .Select(static r => r.Payload.Unpack<HostStatus>());
         }
         catch (RpcException e)
         {
@@ -52,10 +64,13 @@ internal static class HostCommands
         }
     }
 
-    private static string Describe(HostStatus host, DateTimeOffset now) => host.Source == Source.None ? "none"
+    private static string Describe(HostStatus host, DateTimeOffset now) =>
+        host.Source == Source.None ? "none"
         : host.ExpiresAt.ToTime() is not { } end ? (host.Problem.Length > 0 ? "missing" : "requested")
         : end <= now ? "expired"
-        : host.Source == Source.Own ? "own" : "issued";
+        : host.Source == Source.Own ? "own"
+        : "issued";
 
-    private static string Format(Timestamp? time) => time.ToTime()?.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "";
+    private static string Format(Timestamp? time) =>
+        time.ToTime()?.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "";
 }

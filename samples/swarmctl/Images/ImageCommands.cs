@@ -23,7 +23,8 @@ internal static class ImageCommands
     {
         Argument<string[]> files = new("file")
         {
-            Description = "Archives of 'docker save' (default: standard input)", Arity = ArgumentArity.ZeroOrMore,
+            Description = "Archives of 'docker save' (default: standard input)",
+            Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string[]> only = Nodes();
         return cli.CreateCommand("load", "Copy images from archives to nodes", [files, only], async run =>
@@ -31,7 +32,9 @@ internal static class ImageCommands
             string[] paths = run.Result.GetValue(files) is { Length: > 0 } named ? named : [StandardInput];
             StandardStreams? streams = paths.Contains(StandardInput) ? run.Cli.OpenStreams() : null;
             Cli.Require(
-                streams is not { HasTerminal: true }, "name the file of an archive, or use: docker save IMAGE | swarmctl image load");
+                streams is not { HasTerminal: true },
+                "name the file of an archive, or use: docker save IMAGE | swarmctl image load"
+            );
             foreach (string path in paths.Where(static p => p != StandardInput))
             {
                 // Finds a wrong file before the nodes receive anything.
@@ -42,9 +45,11 @@ internal static class ImageCommands
             foreach (string path in paths)
             {
                 using var progress = new SentBytes(run.Cli);
-                IReadOnlyList<NodeImagesResult> loaded = await nodes.ReadAsync(path == StandardInput
-                    ? run.Client.Images.LoadAsync(streams!.Input, nodes.Ids, progress, run.Cancellation)
-                    : run.Client.Images.LoadFileAsync(path, nodes.Ids, progress, run.Cancellation));
+                IReadOnlyList<NodeImagesResult> loaded = await nodes.ReadAsync(
+                    path == StandardInput
+                        ? run.Client.Images.LoadAsync(streams!.Input, nodes.Ids, progress, run.Cancellation)
+                        : run.Client.Images.LoadFileAsync(path, nodes.Ids, progress, run.Cancellation)
+                );
                 if (loaded.Count > 0)
                 {
                     string names = string.Join(", ", loaded[0].Images.SelectMany(static i => i.Names.DefaultIfEmpty(i.Id)));
@@ -60,7 +65,8 @@ internal static class ImageCommands
     {
         Argument<string?> name = new("image name")
         {
-            Description = "Only images with this name. Without a tag: with each tag", Arity = ArgumentArity.ZeroOrOne,
+            Description = "Only images with this name. Without a tag: with each tag",
+            Arity = ArgumentArity.ZeroOrOne,
         };
         Option<string[]> only = Nodes();
         var flags = new ListFlags();
@@ -68,7 +74,8 @@ internal static class ImageCommands
         {
             NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
             IReadOnlyList<NodeImagesResult> found = await nodes.ReadAsync(
-                run.Client.Images.ListAsync(run.Result.GetValue(name), nodes.Ids, run.Cancellation));
+                run.Client.Images.ListAsync(run.Result.GetValue(name), nodes.Ids, run.Cancellation)
+            );
             if (!run.Get(flags.Quiet) && run.Get(flags.Format.Option) is { IsJson: true })
             {
                 Json.Write(run.Output, found);
@@ -93,7 +100,8 @@ internal static class ImageCommands
             foreach (string name in run.Get(names))
             {
                 IReadOnlyList<NodeImagesResult> results = await nodes.ReadAsync(
-                    run.Client.Images.RemoveAsync(name, run.Get(force), nodes.Ids, run.Cancellation));
+                    run.Client.Images.RemoveAsync(name, run.Get(force), nodes.Ids, run.Cancellation)
+                );
                 int removed = results.Count(static r => r.Images.Count > 0);
                 if (removed == 0 && !nodes.HasFailed)
                 {
@@ -115,18 +123,26 @@ internal static class ImageCommands
     {
         IGrouping<(string Name, string Id), NodeImage>[] images =
         [
-            .. nodes.SelectMany(static n => n.Images)
+            .. nodes
+                .SelectMany(static n => n.Images)
                 .SelectMany(static i => i.Names.DefaultIfEmpty("<none>").Select(name => (Name: name, Image: i)))
                 .GroupBy(static i => (i.Name, i.Image.Id), static i => i.Image)
                 .OrderBy(static g => g.Key.Name, StringComparer.Ordinal),
         ];
-        run.PrintList(flags, [.. images.Select(static g => g.First())], static i => i.Id, () => TextTable.Of(
-            images,
-            ("Name", static i => i.Key.Name),
-            ("ID", static i => ShortId(i.Key.Id)),
-            ("Created", i => Human.Ago(i.First().CreatedAt, run.Now)),
-            ("Size", static i => Human.Bytes(i.First().Size)),
-            ("Nodes", i => $"{i.Count()}/{nodes.Count}")));
+        run.PrintList(
+            flags,
+            [.. images.Select(static g => g.First())],
+            static i => i.Id,
+            () =>
+                TextTable.Of(
+                    images,
+                    ("Name", static i => i.Key.Name),
+                    ("ID", static i => ShortId(i.Key.Id)),
+                    ("Created", i => Human.Ago(i.First().CreatedAt, run.Now)),
+                    ("Size", static i => Human.Bytes(i.First().Size)),
+                    ("Nodes", i => $"{i.Count()}/{nodes.Count}")
+                )
+        );
     }
 
     // 12 digits without the algorithm, as Docker's tools show ids.

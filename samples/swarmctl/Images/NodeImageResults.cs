@@ -71,7 +71,8 @@ internal sealed class NodeImageResults
             string nodes = string.Join(',', _failed);
             throw new SwarmException(
                 SwarmErrorCode.Aborted,
-                $"{Human.Count(_failed.Count, "node")} failed, see above. Solve the problem, then repeat the command with --node {nodes}");
+                $"{Human.Count(_failed.Count, "node")} failed, see above. Solve the problem, then repeat the command with --node {nodes}"
+            );
         }
     }
 }

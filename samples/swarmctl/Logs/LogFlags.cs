@@ -13,14 +13,19 @@ internal sealed class LogFlags
     private readonly Option<bool> _follow = new("--follow", "-f") { Description = "Follow log output" };
 
     private readonly Option<long?> _tail = Flag.Value(
-        "--tail", "Print only the last lines of each task (default: all)", "lines", static t => t == "all" ? -1 : Parse.Number(t, 0, long.MaxValue - 1))
+            "--tail",
+            "Print only the last lines of each task (default: all)",
+            "lines",
+            static t => t == "all" ? -1 : Parse.Number(t, 0, long.MaxValue - 1)
+        )
         .WithAlias("-n");
 
     private readonly Option<LogStart?> _since = Flag.Parsed(
         "--since",
         "Print only lines after this time: a duration such as 10m, or a time such as 2026-01-31T12:00:00Z",
         "time",
-        LogStart.Parse);
+        LogStart.Parse
+    );
 
     private readonly Option<bool> _timestamps = new("--timestamps", "-t") { Description = "Print the time of each line" };
 
@@ -64,9 +69,10 @@ internal sealed class LogFlags
         string time = run.Get(_timestamps) ? Human.FormatTime(message.Timestamp) + " " : "";
         string task = run.Get(_noTaskIds) ? "" : "." + message.Context.TaskId;
         string source = run.Get(_raw) ? "" : $"{slot}{task}@{node}    | ";
-        string details = run.Get(_details) && message.Attrs.Count > 0
-            ? string.Join(',', message.Attrs.Select(static a => $"{a.Key}={a.Value}")) + " "
-            : "";
+        string details =
+            run.Get(_details) && message.Attrs.Count > 0
+                ? string.Join(',', message.Attrs.Select(static a => $"{a.Key}={a.Value}")) + " "
+                : "";
         return time + source + details + message.Data.ToStringUtf8().TrimEnd('\n', '\r');
     }
 }

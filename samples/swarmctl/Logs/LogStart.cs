@@ -28,7 +28,9 @@ internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
         }
 
         DateTimeOffset time = default;
-        bool isTime = text.Length >= 10 && text[4] == '-'
+        bool isTime =
+            text.Length >= 10
+            && text[4] == '-'
             && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out time);
         Cli.Require(isTime, Form);
         return new LogStart(time, TimeSpan.Zero);

@@ -17,43 +17,56 @@ internal static class LogsCommand
     /// <summary>Creates the command for services. As in docker's tool, the user can also select a task.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The command.</returns>
-    public static Command ForServices(Cli cli) => Create(
-        cli, "service ID", "IDs or names of services, or IDs of tasks", "Print the output of services", async (run, reference, selector) =>
-        {
-            try
+    public static Command ForServices(Cli cli) =>
+        Create(
+            cli,
+            "service ID",
+            "IDs or names of services, or IDs of tasks",
+            "Print the output of services",
+            async (run, reference, selector) =>
             {
-                selector.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id);
+                try
+                {
+                    selector.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id);
+                }
+                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && SwarmId.IsValid(reference))
+                {
+                    selector.TaskIds.Add((await run.Client.Tasks.GetAsync(reference, run.Cancellation)).Id);
+                }
             }
-            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && SwarmId.IsValid(reference))
-            {
-                selector.TaskIds.Add((await run.Client.Tasks.GetAsync(reference, run.Cancellation)).Id);
-            }
-        });
+        );
 
     /// <summary>Creates the command for tasks.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The command.</returns>
-    public static Command ForTasks(Cli cli) => Create(
-        cli,
-        "task ID",
-        "IDs of tasks. The first 4 characters of an ID are enough",
-        "Print the output of tasks",
-        async (run, reference, selector) =>
-            selector.TaskIds.Add((await run.Client.Tasks.ResolveAsync(reference, run.Cancellation)).Id));
+    public static Command ForTasks(Cli cli) =>
+        Create(
+            cli,
+            "task ID",
+            "IDs of tasks. The first 4 characters of an ID are enough",
+            "Print the output of tasks",
+            async (run, reference, selector) => selector.TaskIds.Add((await run.Client.Tasks.ResolveAsync(reference, run.Cancellation)).Id)
+        );
 
     /// <summary>Creates the command for nodes.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The command.</returns>
-    public static Command ForNodes(Cli cli) => Create(
-        cli,
-        "node ID",
-        "IDs or names of nodes" + NodeReference.SelfHelp,
-        "Print the output of all tasks on nodes",
-        async (run, reference, selector) =>
-            selector.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id));
+    public static Command ForNodes(Cli cli) =>
+        Create(
+            cli,
+            "node ID",
+            "IDs or names of nodes" + NodeReference.SelfHelp,
+            "Print the output of all tasks on nodes",
+            async (run, reference, selector) => selector.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id)
+        );
 
     private static Command Create(
-        Cli cli, string argument, string argumentDescription, string description, Func<Invocation, string, LogSelector, Task> select)
+        Cli cli,
+        string argument,
+        string argumentDescription,
+        string description,
+        Func<Invocation, string, LogSelector, Task> select
+    )
     {
         Argument<string[]> ids = new(argument) { Description = argumentDescription, Arity = ArgumentArity.OneOrMore };
         var flags = new LogFlags();
@@ -91,12 +104,14 @@ internal static class LogsCommand
                 tasks = await ReadTasksAsync(run, selector);
             }
 
-            string slot = tasks.TryGetValue(id, out ClusterTask? task) && names.HasSlotNumber(task)
-                ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
-                : "";
+            string slot =
+                tasks.TryGetValue(id, out ClusterTask? task) && names.HasSlotNumber(task)
+                    ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
+                    : "";
             TextWriter writer = message.Stream == LogStream.Stderr ? run.Cli.Error : run.Output;
             await writer.WriteLineAsync(
-                flags.Format(run, message, names.Service(message.Context.ServiceId) + slot, names.Node(message.Context.NodeId)));
+                flags.Format(run, message, names.Service(message.Context.ServiceId) + slot, names.Node(message.Context.NodeId))
+            );
             run.RequireReader();
         }
     }

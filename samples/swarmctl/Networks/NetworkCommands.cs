@@ -10,31 +10,48 @@ internal static class NetworkCommands
 {
     // The flags of "docker network connect".
     private static readonly string[] _connectFlags =
-        ["--alias", "--driver-opt", "--gw-priority", "--ip", "--ip6", "--link", "--link-local-ip"];
+    [
+        "--alias",
+        "--driver-opt",
+        "--gw-priority",
+        "--ip",
+        "--ip6",
+        "--link",
+        "--link-local-ip",
+    ];
 
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "network",
-        "Network management",
-        ForContainers(cli, "connect", "--network-add", [.. _connectFlags.Select(static f => new Option<string[]>(f) { Hidden = true })]),
-        Create(cli),
-        ForContainers(cli, "disconnect", "--network-rm", [new Option<bool>("--force", "-f") { Hidden = true }]),
-        NetworkDoctorCommand.Build(cli),
-        Inspect(cli),
-        List(cli),
-        Prune(cli),
-        Remove(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "network",
+            "Network management",
+            ForContainers(
+                cli,
+                "connect",
+                "--network-add",
+                [.. _connectFlags.Select(static f => new Option<string[]>(f) { Hidden = true })]
+            ),
+            Create(cli),
+            ForContainers(cli, "disconnect", "--network-rm", [new Option<bool>("--force", "-f") { Hidden = true }]),
+            NetworkDoctorCommand.Build(cli),
+            Inspect(cli),
+            List(cli),
+            Prune(cli),
+            Remove(cli)
+        );
 
     // Users of docker try these commands. The container belongs to the engine of its node, and the managers cannot change it.
     private static Command ForContainers(Cli cli, string name, string serviceFlag, Option[] flags)
     {
-        string advice = $"swarmctl cannot {name} containers. On the node of the container, run 'docker network {name} NETWORK CONTAINER'. "
+        string advice =
+            $"swarmctl cannot {name} containers. On the node of the container, run 'docker network {name} NETWORK CONTAINER'. "
             + $"For a service, use 'swarmctl service update {serviceFlag} NETWORK SERVICE'";
         Argument<string[]> words = new("network and container") { Arity = ArgumentArity.ZeroOrMore };
-        Command command = cli.CreateCommand(
-            name, advice, [words, .. flags], _ => throw new SwarmException(SwarmErrorCode.Unimplemented, advice));
+        Command command = cli.CreateCommand(name, advice, [words, .. flags], _ =>
+            throw new SwarmException(SwarmErrorCode.Unimplemented, advice)
+        );
         command.Hidden = true;
         return command;
     }
@@ -56,11 +73,14 @@ internal static class NetworkCommands
 
         // Scripts for docker use this flag. The text always contains the users of the network.
         Option<bool> verbose = new("--verbose", "-v") { Hidden = true };
-        return cli.CreateCommand("inspect", "Inspect networks", [ids, .. format.Symbols, verbose], run => format.PrintEachAsync(
-            run,
-            ids,
-            id => run.Client.Networks.ResolveAsync(id, run.Cancellation),
-            async network => NetworkFields.Of(network, await NetworkUsers.ReadAsync(run, network)).WriteTo(run.Output)));
+        return cli.CreateCommand("inspect", "Inspect networks", [ids, .. format.Symbols, verbose], run =>
+            format.PrintEachAsync(
+                run,
+                ids,
+                id => run.Client.Networks.ResolveAsync(id, run.Cancellation),
+                async network => NetworkFields.Of(network, await NetworkUsers.ReadAsync(run, network)).WriteTo(run.Output)
+            )
+        );
     }
 
     private static Command List(Cli cli)
@@ -74,15 +94,24 @@ internal static class NetworkCommands
         {
             IReadOnlyList<Network> all = await run.Client.Networks.ListAsync(cancellationToken: run.Cancellation);
             Network[] networks = Names.Sort(
-                all.Where(n => filter.Matches(run, n, (_, value) => n.GetDriver() == value)), ObjectNaming.GetName);
+                all.Where(n => filter.Matches(run, n, (_, value) => n.GetDriver() == value)),
+                ObjectNaming.GetName
+            );
 
             // "docker run --network NAME" only says that a network is not found if users cannot attach containers to it.
-            run.PrintList(flags, networks, static n => n.Id, () => TextTable.Of(
+            run.PrintList(
+                flags,
                 networks,
-                ("ID", static n => n.Id),
-                ("Name", ObjectNaming.GetName),
-                ("Driver", static n => n.GetDriver()),
-                ("Attachable", static n => n.Spec is { Attachable: true } ? "yes" : "no")));
+                static n => n.Id,
+                () =>
+                    TextTable.Of(
+                        networks,
+                        ("ID", static n => n.Id),
+                        ("Name", ObjectNaming.GetName),
+                        ("Driver", static n => n.GetDriver()),
+                        ("Attachable", static n => n.Spec is { Attachable: true } ? "yes" : "no")
+                    )
+            );
         });
     }
 
@@ -98,10 +127,9 @@ internal static class NetworkCommands
 
             // The managers reject the removal of a network in use. Published ports need the ingress network, so it stays, as in docker.
             IReadOnlyList<Network> all = await run.Client.Networks.ListAsync(cancellationToken: run.Cancellation);
-            await PruneFlags.RemoveAsync(
-                run,
-                all.Where(n => !n.IsIngress() && flags.Matches(run, n)),
-                id => run.Client.Networks.RemoveAsync(id, run.Cancellation));
+            await PruneFlags.RemoveAsync(run, all.Where(n => !n.IsIngress() && flags.Matches(run, n)), id =>
+                run.Client.Networks.RemoveAsync(id, run.Cancellation)
+            );
         });
     }
 
@@ -109,10 +137,10 @@ internal static class NetworkCommands
     {
         Argument<string[]> ids = ObjectArguments.Ids("network");
         return cli.CreateCommand("remove", "Remove networks", [ids], run => run.ForEachAsync(ids, async id =>
-        {
-            Network network = await run.Client.Networks.ResolveAsync(id, run.Cancellation);
-            await run.Client.Networks.RemoveAsync(network.Id, run.Cancellation);
-            run.Output.WriteLine(id);
-        }));
+            {
+                Network network = await run.Client.Networks.ResolveAsync(id, run.Cancellation);
+                await run.Client.Networks.RemoveAsync(network.Id, run.Cancellation);
+                run.Output.WriteLine(id);
+            }));
     }
 }

@@ -17,27 +17,35 @@ internal sealed class NetworkCreateFlags
 
     private readonly Option<string?> _driver = Flag.Text("--driver", "Network driver (default overlay)", "driver");
 
-    private readonly Option<string[]> _options = Flag.Pairs(
-        "--opts", "Network driver options, such as com.docker.network.driver.mtu=1400");
+    private readonly Option<string[]> _options = Flag.Pairs("--opts", "Network driver options, such as com.docker.network.driver.mtu=1400");
 
     private readonly Option<string?> _addressDriver = Flag.Text("--ipam-driver", "IP address management driver", "driver");
 
     private readonly Option<string[]> _addressOptions = Flag.Pairs(
-        "--ipam-opt", "Options for the IP address management driver. The driver 'default' ignores them");
+        "--ipam-opt",
+        "Options for the IP address management driver. The driver 'default' ignores them"
+    );
 
     private readonly Option<IPNetwork[]> _subnets = Ranges(
-        "--subnet", "Subnets, such as 10.5.0.0/24 (default: selected by the cluster). An IPv6 subnet implies --ipv6");
+        "--subnet",
+        "Subnets, such as 10.5.0.0/24 (default: selected by the cluster). An IPv6 subnet implies --ipv6"
+    );
 
     private readonly Option<IPNetwork[]> _ranges = Ranges("--ip-range", "Ranges of addresses for tasks, at most one for each subnet");
 
     private readonly Option<IPAddress[]> _gateways = Flag.Many(
-        "--gateway", "Gateways, at most one for each subnet", "address", static text => text.Split(',').Select(NetworkText.ParseAddress));
+        "--gateway",
+        "Gateways, at most one for each subnet",
+        "address",
+        static text => text.Split(',').Select(NetworkText.ParseAddress)
+    );
 
     private readonly Option<KeyValuePair<string, string>[]> _reserved = Flag.Many(
         "--aux-address",
         "Addresses that tasks must not get: NAME=ADDRESS",
         "address",
-        static text => text.Split(',').Select(ParseReserved));
+        static text => text.Split(',').Select(ParseReserved)
+    );
 
     private readonly Option<bool> _ipv4 = new("--ipv4")
     {
@@ -66,7 +74,10 @@ internal sealed class NetworkCreateFlags
     private readonly Option<bool> _configOnly = new("--config-only") { Hidden = true };
 
     private readonly Option<string?> _configFrom = Flag.Text(
-        "--config-from", "Settings that each node has, from 'docker network create --config-only'. Only for bridge, ipvlan and macvlan", "network");
+        "--config-from",
+        "Settings that each node has, from 'docker network create --config-only'. Only for bridge, ipvlan and macvlan",
+        "network"
+    );
 
     private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the network");
 
@@ -81,10 +92,27 @@ internal sealed class NetworkCreateFlags
 
     /// <summary>Gets the argument and all flags.</summary>
     public IEnumerable<Symbol> All =>
-    [
-        _argument, _name, _driver, _options, _addressDriver, _addressOptions, _subnets, _ranges, _gateways, _reserved, _ipv4, _ipv6,
-        _internal, _attachable, _ingress, _scope, _configOnly, _configFrom, _labels,
-    ];
+        [
+            _argument,
+            _name,
+            _driver,
+            _options,
+            _addressDriver,
+            _addressOptions,
+            _subnets,
+            _ranges,
+            _gateways,
+            _reserved,
+            _ipv4,
+            _ipv6,
+            _internal,
+            _attachable,
+            _ingress,
+            _scope,
+            _configOnly,
+            _configFrom,
+            _labels,
+        ];
 
     /// <summary>Converts the flags to a spec.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -96,7 +124,8 @@ internal sealed class NetworkCreateFlags
     {
         Cli.Require(
             !result.GetValue(_configOnly),
-            "--config-only is for the settings of one Docker Engine: run 'docker network create --config-only' on each node. Then use --config-from here");
+            "--config-only is for the settings of one Docker Engine: run 'docker network create --config-only' on each node. Then use --config-from here"
+        );
         string? argument = result.GetValue(_argument);
         string? name = result.GetValue(_name);
         Cli.Require(argument is null || name is null, "use the argument or --name for the name, not both");
@@ -143,7 +172,7 @@ internal sealed class NetworkCreateFlags
 
     private static IPAMConfig Find(IEnumerable<(IPNetwork Range, IPAMConfig Config)> subnets, IPAddress address, string flag) =>
         subnets.FirstOrDefault(s => s.Range.Contains(address)).Config
-            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"no --subnet contains {address}: each {flag} needs a --subnet");
+        ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"no --subnet contains {address}: each {flag} needs a --subnet");
 
     private void SetAddresses(NetworkSpec spec, ParseResult result)
     {
@@ -187,7 +216,9 @@ internal sealed class NetworkCreateFlags
     {
         const string AnySubnet = "::/64";
         Cli.Require(
-            !spec.Attachable, "users can attach containers only to networks with IPv4 addresses: remove --attachable or --ipv4=false");
+            !spec.Attachable,
+            "users can attach containers only to networks with IPv4 addresses: remove --attachable or --ipv4=false"
+        );
         spec.Ipam ??= new IPAMOptions();
         if (spec.Ipam.Configs.Count == 0)
         {
@@ -199,11 +230,13 @@ internal sealed class NetworkCreateFlags
         spec.Ipv6Enabled = false;
     }
 
-    private static IPAMConfig ToConfig(IPNetwork subnet) => new()
-    {
-        Family = subnet.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6
-            ? IPAMConfig.Types.AddressFamily.Ipv6
-            : IPAMConfig.Types.AddressFamily.Ipv4,
-        Subnet = subnet.ToString(),
-    };
+    private static IPAMConfig ToConfig(IPNetwork subnet) =>
+        new()
+        {
+            Family =
+                subnet.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6
+                    ? IPAMConfig.Types.AddressFamily.Ipv6
+                    : IPAMConfig.Types.AddressFamily.Ipv4,
+            Subnet = subnet.ToString(),
+        };
 }

@@ -40,7 +40,9 @@ internal static class NetworkDoctorCommand
             if (report.Problems.Count > 0)
             {
                 throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition, $"the networks have {Human.Count(report.Problems.Count, "problem")}, see above");
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the networks have {Human.Count(report.Problems.Count, "problem")}, see above"
+                );
             }
         });
     }
@@ -50,9 +52,11 @@ internal static class NetworkDoctorCommand
     /// <param name="report">The report.</param>
     internal static void Print(TextWriter output, NetworkReport report)
     {
-        string names = Human.Count(report.Names, "name"), addresses = Human.Count(report.Addresses, "address", "addresses");
+        string names = Human.Count(report.Names, "name"),
+            addresses = Human.Count(report.Addresses, "address", "addresses");
         output.WriteLine(
-            $"Checked {names}, {addresses} and {Human.Count(report.Ports, "published port")} from {Human.Count(report.Nodes, "node")}.");
+            $"Checked {names}, {addresses} and {Human.Count(report.Ports, "published port")} from {Human.Count(report.Nodes, "node")}."
+        );
         foreach (string note in report.Notes)
         {
             output.WriteLine($"Note: {note}.");

@@ -14,7 +14,11 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="Containers">The containers of users, with their nodes.</param>
 /// <param name="Addresses">The addresses that are in use: of tasks, services, nodes and gateways.</param>
 internal sealed record NetworkUsers(
-    IReadOnlyList<string> Services, int Tasks, IReadOnlyList<string> Containers, IReadOnlySet<IPAddress> Addresses)
+    IReadOnlyList<string> Services,
+    int Tasks,
+    IReadOnlyList<string> Containers,
+    IReadOnlySet<IPAddress> Addresses
+)
 {
     /// <summary>Finds everything that uses a network.</summary>
     /// <param name="run">The run of the command.</param>
@@ -24,25 +28,31 @@ internal sealed record NetworkUsers(
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
         Service[] users = [.. services.Where(s => Uses(s, network)).OrderBy(static s => s.Spec?.Annotations?.Name, StringComparer.Ordinal)];
-        IReadOnlyList<ClusterTask> tasks = users.Length == 0
-            ? []
-            : await run.Client.Tasks.ListAsync(new() { ServiceIds = { users.Select(static s => s.Id) } }, run.Cancellation);
+        IReadOnlyList<ClusterTask> tasks =
+            users.Length == 0
+                ? []
+                : await run.Client.Tasks.ListAsync(new() { ServiceIds = { users.Select(static s => s.Id) } }, run.Cancellation);
         IReadOnlyList<ClusterTask> containers = await run.Client.Tasks.ListAsync(new() { Runtimes = { "attachment" } }, run.Cancellation);
         IReadOnlyList<Node> nodes = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
         Names names = await run.ReadNamesAsync();
         ClusterTask[] connected = [.. tasks.Where(t => IsConnected(t, network))];
         ClusterTask[] attached = [.. containers.Where(t => IsConnected(t, network))];
-        IEnumerable<string> addresses = (network.Ipam?.Configs ?? []).Select(static c => c.Gateway)
+        IEnumerable<string> addresses = (network.Ipam?.Configs ?? [])
+            .Select(static c => c.Gateway)
             .Concat(users.SelectMany(s => s.Endpoint?.VirtualIps ?? []).Where(v => v.NetworkId == network.Id).Select(static v => v.Addr))
-            .Concat(nodes.SelectMany(static n => n.Attachments)
-                .Concat(connected.Concat(attached).SelectMany(static t => t.Networks))
-                .Where(a => a.Network?.Id == network.Id)
-                .SelectMany(static a => a.Addresses));
+            .Concat(
+                nodes
+                    .SelectMany(static n => n.Attachments)
+                    .Concat(connected.Concat(attached).SelectMany(static t => t.Networks))
+                    .Where(a => a.Network?.Id == network.Id)
+                    .SelectMany(static a => a.Addresses)
+            );
         return new NetworkUsers(
             [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id)],
             connected.Length,
             [.. attached.Select(t => $"{GetContainer(t)} on {names.Node(t.NodeId)}").Order(StringComparer.Ordinal)],
-            addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>().ToHashSet());
+            addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>().ToHashSet()
+        );
     }
 
     /// <summary>Describes how many addresses of a subnet are in use.</summary>
@@ -62,9 +72,10 @@ internal sealed record NetworkUsers(
 
     private static string GetContainer(ClusterTask task) => AttachedContainer.GetShortId(task) is { Length: > 0 } id ? id : "unknown id";
 
-    private static bool Uses(Service service, Network network) => network.IsIngress()
-        ? service.Spec?.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress) == true
-        : service.Spec?.Task?.Networks.Any(n => n.Target == network.Id) == true;
+    private static bool Uses(Service service, Network network) =>
+        network.IsIngress()
+            ? service.Spec?.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress) == true
+            : service.Spec?.Task?.Networks.Any(n => n.Target == network.Id) == true;
 
     private static bool IsConnected(ClusterTask task, Network network) =>
         task.HoldsResources() && task.Networks.Any(a => a.Network?.Id == network.Id);

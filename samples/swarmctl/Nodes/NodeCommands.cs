@@ -32,29 +32,33 @@ internal static class NodeCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "node",
-        "Node management",
-        Change(cli, "activate", "Activate nodes, so that they can receive tasks", static s => s.Availability = Availability.Active),
-        Change(cli, "demote", "Demote nodes from managers to workers", static s => s.DesiredRole = NodeRole.Worker),
-        Change(cli, "drain", "Drain nodes: their tasks move to other nodes", static s => s.Availability = Availability.Drain),
-        Inspect(cli),
-        List(cli),
-        LogsCommand.ForNodes(cli),
-        Change(cli, "pause", "Pause nodes: they keep their tasks and receive no new ones", static s => s.Availability = Availability.Pause),
-        Change(cli, "promote", "Promote nodes to managers", static s => s.DesiredRole = NodeRole.Manager),
-        PsCommand.ForNodes(cli),
-        Remove(cli),
-        Update(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "node",
+            "Node management",
+            Change(cli, "activate", "Activate nodes, so that they can receive tasks", static s => s.Availability = Availability.Active),
+            Change(cli, "demote", "Demote nodes from managers to workers", static s => s.DesiredRole = NodeRole.Worker),
+            Change(cli, "drain", "Drain nodes: their tasks move to other nodes", static s => s.Availability = Availability.Drain),
+            Inspect(cli),
+            List(cli),
+            LogsCommand.ForNodes(cli),
+            Change(cli, "pause", "Pause nodes: they keep their tasks and receive no new ones", static s =>
+                s.Availability = Availability.Pause
+            ),
+            Change(cli, "promote", "Promote nodes to managers", static s => s.DesiredRole = NodeRole.Manager),
+            PsCommand.ForNodes(cli),
+            Remove(cli),
+            Update(cli)
+        );
 
     private static Command Change(Cli cli, string name, string description, Action<NodeSpec> change)
     {
         Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         return cli.CreateCommand(name, description, [ids], run => run.ForEachAsync(ids, async id =>
-        {
-            Node node = await NodeReference.ResolveAsync(run, id);
-            await run.Client.Nodes.UpdateAsync(node.Id, change, run.Cancellation);
-        }));
+            {
+                Node node = await NodeReference.ResolveAsync(run, id);
+                await run.Client.Nodes.UpdateAsync(node.Id, change, run.Cancellation);
+            }));
     }
 
     private static Command Inspect(Cli cli)
@@ -62,11 +66,9 @@ internal static class NodeCommands
         Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Inspect nodes", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
-            run,
-            ids,
-            id => NodeReference.ResolveAsync(run, id),
-            node => PrintAsync(run, node, run.Get(all))));
+        return cli.CreateCommand("inspect", "Inspect nodes", [ids, all, .. format.Symbols], run =>
+            format.PrintEachAsync(run, ids, id => NodeReference.ResolveAsync(run, id), node => PrintAsync(run, node, run.Get(all)))
+        );
     }
 
     private static async Task PrintAsync(Invocation run, Node node, bool all)
@@ -89,11 +91,16 @@ internal static class NodeCommands
         try
         {
             ListResourcesResponse leases = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
-                new ListResourcesRequest { Filters = new() { Kind = Kind, NamePrefixes = { Prefix } } }, cancellationToken: run.Cancellation);
+                new ListResourcesRequest
+                {
+                    Filters = new() { Kind = Kind, NamePrefixes = { Prefix } },
+                },
+                cancellationToken: run.Cancellation
+            );
             return
             [
-                .. leases.Resources
-                    .Where(r => r.Payload is { } payload && payload.TryUnpack(out Api.Ext.Lease lease) && lease.NodeId == node.Id)
+                .. leases
+                    .Resources.Where(r => r.Payload is { } payload && payload.TryUnpack(out Api.Ext.Lease lease) && lease.NodeId == node.Id)
                     .Select(static r => r.Annotations.Name[Prefix.Length..])
                     .Order(StringComparer.Ordinal),
             ];
@@ -113,7 +120,11 @@ internal static class NodeCommands
     private static Command List(Cli cli)
     {
         var flags = new ListFlags();
-        var filter = new FilterFlag("name=node-1, role=manager, membership=accepted, node.label=KEY=VALUE or id=ID", _filters.Keys, _filterValues);
+        var filter = new FilterFlag(
+            "name=node-1, role=manager, membership=accepted, node.label=KEY=VALUE or id=ID",
+            _filters.Keys,
+            _filterValues
+        );
         return cli.CreateCommand("ls", "List nodes", [filter.Option, .. flags.Symbols], async run =>
         {
             IReadOnlyList<Node> all = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
@@ -127,14 +138,16 @@ internal static class NodeCommands
     {
         string[] versions = [.. nodes.Select(static n => n.GetVersion())];
         string[] problems = [.. nodes.Select(n => replaced.GetValueOrDefault(n.Id) ?? n.GetProblem())];
-        TextTable table = TextTable.Of(
+        TextTable table = TextTable
+            .Of(
                 nodes,
                 ("ID", static n => n.Id),
                 ("Name", Names.NodeName),
                 ("Membership", static n => Wire.Name(n.Spec?.Membership ?? default)),
                 ("Status", static n => Wire.Name(n.Status?.State ?? NodeStatus.Types.State.Unknown)),
                 ("Availability", static n => Wire.Name(n.Spec?.Availability ?? default)),
-                ("Manager Status", static n => NodeFields.GetManagerStatus(n) + (n.ManagerStatus is { Leader: true } ? " *" : "")))
+                ("Manager Status", static n => NodeFields.GetManagerStatus(n) + (n.ManagerStatus is { Leader: true } ? " *" : ""))
+            )
             .AddColumn("Version", versions, isShown: versions.Where(static v => v.Length > 0).Distinct(StringComparer.Ordinal).Count() > 1)
             .AddHidden("Hostname", nodes.Select(static n => n.Description?.Hostname ?? ""))
             .AddHidden("Role", nodes.Select(static n => Wire.Name(n.Role)))
@@ -151,11 +164,11 @@ internal static class NodeCommands
             Description = "Force removal of a node that is not down. Its tasks continue on that machine until you stop swarmd there",
         };
         return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
-        {
-            Node node = await NodeReference.ResolveAsync(run, id);
-            await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
-            run.Output.WriteLine(id);
-        }));
+            {
+                Node node = await NodeReference.ResolveAsync(run, id);
+                await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
+                run.Output.WriteLine(id);
+            }));
     }
 
     private static Command Update(Cli cli)
@@ -163,7 +176,12 @@ internal static class NodeCommands
         Argument<string> id = ObjectArguments.Id("node", help: NodeReference.SelfHelp);
         var label = new EditFlags(Flag.Pairs, "--label", "node labels", EditFlags.KeyOf);
         Option<string?> availability = Flag.OneOf(
-            "--availability", "active, pause (no new tasks) or drain (no tasks)", "active", "pause", "drain");
+            "--availability",
+            "active, pause (no new tasks) or drain (no tasks)",
+            "active",
+            "pause",
+            "drain"
+        );
         Option<string?> role = Flag.OneOf("--role", "worker or manager", "worker", "manager");
         return cli.CreateCommand("update", "Update a node", [id, label.Replace, .. label.Edits, availability, role], async run =>
         {
@@ -176,7 +194,8 @@ internal static class NodeCommands
                     spec.Availability = run.Result.GetWord<Availability>(availability) ?? spec.Availability;
                     spec.DesiredRole = run.Result.GetWord<NodeRole>(role) ?? spec.DesiredRole;
                 },
-                run.Cancellation);
+                run.Cancellation
+            );
         });
     }
 }

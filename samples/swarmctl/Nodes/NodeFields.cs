@@ -61,8 +61,9 @@ internal static class NodeFields
     /// <returns>JOINING until the manager can vote. Empty for a worker.</returns>
     public static string GetManagerStatus(Node node) =>
         node.ManagerStatus is { Reachability: not RaftMemberStatus.Types.Reachability.Unknown } status ? Wire.Name(status.Reachability)
-            : node.Spec?.DesiredRole == NodeRole.Manager ? "JOINING"
-            : node.ManagerStatus is null ? "" : "LEAVING";
+        : node.Spec?.DesiredRole == NodeRole.Manager ? "JOINING"
+        : node.ManagerStatus is null ? ""
+        : "LEAVING";
 
     private static void Engine(FieldList fields, EngineDescription? engine)
     {
@@ -84,9 +85,10 @@ internal static class NodeFields
         fields.AddLabels("Engine Labels:", "  ", engine.Labels);
     }
 
-    private static string Generic(GenericResource resource) => resource.NamedResourceSpec is { } named
-        ? $"{named.Kind}={named.Value}"
-        : $"{resource.DiscreteResourceSpec.Kind}={resource.DiscreteResourceSpec.Value.ToString(CultureInfo.InvariantCulture)}";
+    private static string Generic(GenericResource resource) =>
+        resource.NamedResourceSpec is { } named
+            ? $"{named.Kind}={named.Value}"
+            : $"{resource.DiscreteResourceSpec.Kind}={resource.DiscreteResourceSpec.Value.ToString(CultureInfo.InvariantCulture)}";
 
     private static string Pairs(IEnumerable<KeyValuePair<string, string>>? labels) =>
         string.Join(", ", (labels ?? []).OrderBy(static l => l.Key, StringComparer.Ordinal).Select(static l => $"{l.Key}={l.Value}"));

@@ -20,9 +20,10 @@ internal static class NodeReference
     /// <param name="reference">The text of the user.</param>
     /// <returns>The node.</returns>
     /// <exception cref="SwarmException">No node matches, or more than one, or the manager does not report its node.</exception>
-    public static async Task<Node> ResolveAsync(Invocation run, string reference) => reference == Self
-        ? await run.Client.Nodes.GetAsync(await GetManagerIdAsync(run), run.Cancellation)
-        : await run.Client.Nodes.ResolveAsync(reference, run.Cancellation);
+    public static async Task<Node> ResolveAsync(Invocation run, string reference) =>
+        reference == Self
+            ? await run.Client.Nodes.GetAsync(await GetManagerIdAsync(run), run.Cancellation)
+            : await run.Client.Nodes.ResolveAsync(reference, run.Cancellation);
 
     private static async Task<string> GetManagerIdAsync(Invocation run)
     {
@@ -30,7 +31,9 @@ internal static class NodeReference
         try
         {
             Api.Ext.CapabilitiesResponse manager = await new Api.Ext.Peer.PeerClient(run.Client.Invoker).CapabilitiesAsync(
-                new Api.Ext.CapabilitiesRequest(), cancellationToken: run.Cancellation);
+                new Api.Ext.CapabilitiesRequest(),
+                cancellationToken: run.Cancellation
+            );
 
             // Earlier versions do not set the id.
             Cli.Require(manager.NodeId.Length > 0, Unknown);

@@ -56,7 +56,7 @@ internal sealed class FieldList
     /// <param name="output">The writer.</param>
     public void WriteTo(TextWriter output)
     {
-        for (int start = 0; start < _lines.Count;)
+        for (int start = 0; start < _lines.Count; )
         {
             if (_lines[start].Value is null)
             {

@@ -13,7 +13,8 @@ internal static class Human
     /// <param name="when">The time of the event; null if it is unknown.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The text; empty if the time is unknown.</returns>
-    public static string Ago(Timestamp? when, DateTimeOffset now) => when is null ? "" : FormatDuration(now - when.ToDateTimeOffset()) + " ago";
+    public static string Ago(Timestamp? when, DateTimeOffset now) =>
+        when is null ? "" : FormatDuration(now - when.ToDateTimeOffset()) + " ago";
 
     /// <summary>Formats a duration in one unit.</summary>
     /// <param name="span">The duration.</param>
@@ -25,8 +26,8 @@ internal static class Human
         long hours = (long)Math.Round(span.TotalHours, MidpointRounding.AwayFromZero);
         return (seconds, minutes, hours) switch
         {
-            ( < 1, _, _) => "Less than a second",
-            ( < 60, _, _) => Count(seconds, "second"),
+            (< 1, _, _) => "Less than a second",
+            (< 60, _, _) => Count(seconds, "second"),
             (_, 1, _) => "About a minute",
             (_, < 60, _) => Count(minutes, "minute"),
             (_, _, 1) => "About an hour",

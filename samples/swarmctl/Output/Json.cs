@@ -9,8 +9,9 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>Writes objects as JSON, in the format that Protocol Buffers defines.</summary>
 internal static class Json
 {
-    private static readonly JsonFormatter.Settings _settings =
-        JsonFormatter.Settings.Default.WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor));
+    private static readonly JsonFormatter.Settings _settings = JsonFormatter.Settings.Default.WithTypeRegistry(
+        TypeRegistry.FromMessages(ProcessSpec.Descriptor)
+    );
 
     private static readonly JsonFormatter _formatter = new(_settings.WithIndentation());
     private static readonly JsonFormatter _lineFormatter = new(_settings);

@@ -13,7 +13,10 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="nodes">The names of nodes by id.</param>
 /// <param name="networks">The names of networks by id.</param>
 internal sealed partial class Names(
-    IReadOnlyDictionary<string, Service> services, IReadOnlyDictionary<string, string> nodes, IReadOnlyDictionary<string, string> networks)
+    IReadOnlyDictionary<string, Service> services,
+    IReadOnlyDictionary<string, string> nodes,
+    IReadOnlyDictionary<string, string> networks
+)
 {
     private static readonly Dictionary<string, string> _none = [];
 
@@ -35,7 +38,8 @@ internal sealed partial class Names(
         return new Names(
             services.ToDictionary(static s => s.Id),
             nodes.ToDictionary(static n => n.Id, NodeName),
-            networks.ToDictionary(static n => n.Id, static n => n.Spec?.Annotations?.Name ?? ""));
+            networks.ToDictionary(static n => n.Id, static n => n.Spec?.Annotations?.Name ?? "")
+        );
     }
 
     /// <summary>Sorts objects by their names. Numbers count with their value, so node-2 is before node-10.</summary>

@@ -16,9 +16,10 @@ internal sealed record StandardStreams(Stream Input, Stream Output, Stream Error
     {
         // The stream of .NET waits for complete lines if the input is a terminal.
         bool hasTerminal = !Console.IsInputRedirected;
-        Stream input = hasTerminal && !OperatingSystem.IsWindows()
-            ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0)
-            : Console.OpenStandardInput();
+        Stream input =
+            hasTerminal && !OperatingSystem.IsWindows()
+                ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0)
+                : Console.OpenStandardInput();
         return new StandardStreams(input, Console.OpenStandardOutput(), Console.OpenStandardError(), hasTerminal);
     }
 }

@@ -70,8 +70,12 @@ internal sealed class TextTable(int gap, params string[] headings)
     public void WriteTo(TextWriter output, Template template, IReadOnlyList<IMessage> objects)
     {
         string[] names = [.. _rows[0], .. _hidden.Select(static c => c.Heading)];
-        string[] lines = [.. objects.Select((o, i) => template.Format(
-            new TableRow(names, [.. _rows[i + HeadingRows], .. _hidden.Select(c => c.Cells[i])], o)))];
+        string[] lines =
+        [
+            .. objects.Select(
+                (o, i) => template.Format(new TableRow(names, [.. _rows[i + HeadingRows], .. _hidden.Select(c => c.Cells[i])], o))
+            ),
+        ];
         if (!template.IsTable)
         {
             foreach (string line in lines)

@@ -17,7 +17,8 @@ internal static class RebalanceCommand
     {
         Argument<string[]> ids = new("service ID")
         {
-            Description = "IDs or names of the services whose tasks may move (default: all services)", Arity = ArgumentArity.ZeroOrMore,
+            Description = "IDs or names of the services whose tasks may move (default: all services)",
+            Arity = ArgumentArity.ZeroOrMore,
         };
         Option<bool> apply = new("--apply") { Description = "Move the tasks. Without this flag, the command only shows the plan" };
         Option<ulong?> parallel = Flag.Number("--parallel", "Maximum number of tasks that move at the same time (default 1)");
@@ -89,7 +90,10 @@ internal static class RebalanceCommand
         RebalanceStatus end;
         try
         {
-            end = await run.Client.Rebalancing.WaitAsync(new Reporter<RebalanceStatus>(s => run.Output.WriteLine(Line(s))), run.Cancellation);
+            end = await run.Client.Rebalancing.WaitAsync(
+                new Reporter<RebalanceStatus>(s => run.Output.WriteLine(Line(s))),
+                run.Cancellation
+            );
         }
         catch (OperationCanceledException)
         {
@@ -107,17 +111,23 @@ internal static class RebalanceCommand
     {
         if (plan.Moves.Count > 0)
         {
-            TextTable.Of(
-                plan.Moves,
-                ("Task", m => $"{names.Service(m.ServiceId)}.{m.Slot}"),
-                ("From", m => names.Node(m.FromNodeId)),
-                ("To", m => names.Node(m.ToNodeId))).WriteTo(run.Output);
+            TextTable
+                .Of(
+                    plan.Moves,
+                    ("Task", m => $"{names.Service(m.ServiceId)}.{m.Slot}"),
+                    ("From", m => names.Node(m.FromNodeId)),
+                    ("To", m => names.Node(m.ToNodeId))
+                )
+                .WriteTo(run.Output);
             run.Output.WriteLine();
-            TextTable.Of(
-                plan.Nodes,
-                ("Node", n => names.Node(n.NodeId)),
-                ("Tasks Now", static n => n.Before.ToString(CultureInfo.InvariantCulture)),
-                ("Tasks After", static n => n.After.ToString(CultureInfo.InvariantCulture))).WriteTo(run.Output);
+            TextTable
+                .Of(
+                    plan.Nodes,
+                    ("Node", n => names.Node(n.NodeId)),
+                    ("Tasks Now", static n => n.Before.ToString(CultureInfo.InvariantCulture)),
+                    ("Tasks After", static n => n.After.ToString(CultureInfo.InvariantCulture))
+                )
+                .WriteTo(run.Output);
             run.Output.WriteLine();
         }
 

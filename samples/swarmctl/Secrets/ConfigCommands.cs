@@ -14,7 +14,12 @@ internal sealed class ConfigCommands(Cli cli)
     protected override IEnumerable<string> GetIds(ContainerSpec container) => container.Configs.Select(static c => c.ConfigId);
 
     protected override async Task<ConfigSpec> CreateSpecAsync(Invocation run, Annotations annotations, Driver? templating, DataFile file) =>
-        new ConfigSpec { Annotations = annotations, Templating = templating, Data = await file.ReadAsync(run) };
+        new ConfigSpec
+        {
+            Annotations = annotations,
+            Templating = templating,
+            Data = await file.ReadAsync(run),
+        };
 
     protected override void Print(TextWriter output, FieldList fields, Config data)
     {

@@ -43,12 +43,18 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         Option<string?> template = Flag.OneOf(
             "--template-driver",
             $"golang: the {kind} is a template, and each task gets its own values, such as {{{{.Task.Slot}}}}",
-            PayloadTemplate.Language);
+            PayloadTemplate.Language
+        );
         return cli.CreateCommand("create", $"Create a {kind}", [name, .. file.Symbols, label, .. CreateFlags, template], async run =>
         {
             var annotations = new Annotations { Name = run.Get(name) };
             SpecFlags.ReplacePairs(annotations.Labels, run.Get(label) ?? []);
-            TSpec spec = await CreateSpecAsync(run, annotations, run.Get(template) is { } language ? new Driver { Name = language } : null, file);
+            TSpec spec = await CreateSpecAsync(
+                run,
+                annotations,
+                run.Get(template) is { } language ? new Driver { Name = language } : null,
+                file
+            );
             run.Output.WriteLine((await Operations(run).CreateAsync(spec, run.Cancellation)).Id);
         });
     }
@@ -57,16 +63,20 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     {
         Argument<string[]> ids = ObjectArguments.Ids(kind, ArgumentSuffix);
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", $"Inspect {kind}s", [ids, .. format.Symbols], run =>
-            format.PrintEachAsync(run, ids, id => Operations(run).ResolveAsync(id, run.Cancellation), data =>
-            {
-                var fields = new FieldList();
-                fields.Add("ID", data.Id);
-                fields.Add("Name", data.Name);
-                fields.AddLabels("Labels", "  ", data.GetAnnotations()?.Labels);
-                Print(run.Output, fields, data);
-                return Task.CompletedTask;
-            }));
+        return cli.CreateCommand("inspect", $"Inspect {kind}s", [ids, .. format.Symbols], run => format.PrintEachAsync(
+                run,
+                ids,
+                id => Operations(run).ResolveAsync(id, run.Cancellation),
+                data =>
+                {
+                    var fields = new FieldList();
+                    fields.Add("ID", data.Id);
+                    fields.Add("Name", data.Name);
+                    fields.AddLabels("Labels", "  ", data.GetAnnotations()?.Labels);
+                    Print(run.Output, fields, data);
+                    return Task.CompletedTask;
+                }
+            ));
     }
 
     private Command List()
@@ -79,10 +89,24 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
             T[] found = Names.Sort(all.Where(o => filter.Matches(run, o)), static o => o.Name);
 
             // docker's tool has the hidden columns.
-            run.PrintList(flags, found, static o => o.Id, () => TextTable
-                .Of<T>(found, [("ID", static o => o.Id), ("Name", static o => o.Name), .. Columns, ("Created", o => Human.Ago(o.Meta?.CreatedAt, run.Now))])
-                .AddHidden("Created At", found.Select(o => Human.Ago(o.Meta?.CreatedAt, run.Now)))
-                .AddHidden("Updated At", found.Select(o => Human.Ago(o.Meta?.UpdatedAt, run.Now))));
+            run.PrintList(
+                flags,
+                found,
+                static o => o.Id,
+                () =>
+                    TextTable
+                        .Of<T>(
+                            found,
+                            [
+                                ("ID", static o => o.Id),
+                                ("Name", static o => o.Name),
+                                .. Columns,
+                                ("Created", o => Human.Ago(o.Meta?.CreatedAt, run.Now)),
+                            ]
+                        )
+                        .AddHidden("Created At", found.Select(o => Human.Ago(o.Meta?.CreatedAt, run.Now)))
+                        .AddHidden("Updated At", found.Select(o => Human.Ago(o.Meta?.UpdatedAt, run.Now)))
+            );
         });
     }
 
@@ -146,14 +170,25 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         return cli.CreateCommand("versions", $"List the versions of a {kind}", [named, .. flags.Symbols], async run =>
         {
             IReadOnlyList<T> versions = await Operations(run).ListVersionsAsync(run.Get(named), run.Cancellation);
-            IReadOnlyList<Service> services = run.Get(flags.Quiet) ? [] : await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
-            run.PrintList(flags, versions, static v => v.Id, () => TextTable.Of(
+            IReadOnlyList<Service> services = run.Get(flags.Quiet)
+                ? []
+                : await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
+            run.PrintList(
+                flags,
                 versions,
-                ("Version", static v => DataVersion.Of(v.GetAnnotations()).Number.ToString(CultureInfo.InvariantCulture)),
-                ("ID", static v => v.Id),
-                ("Name", static v => v.Name),
-                ("Created", v => Human.Ago(v.Meta?.CreatedAt, run.Now)),
-                ("Services", v => string.Join(", ", GetUsers(services, v).Select(ObjectNaming.GetName).Order(StringComparer.Ordinal)))));
+                static v => v.Id,
+                () =>
+                    TextTable.Of(
+                        versions,
+                        ("Version", static v => DataVersion.Of(v.GetAnnotations()).Number.ToString(CultureInfo.InvariantCulture)),
+                        ("ID", static v => v.Id),
+                        ("Name", static v => v.Name),
+                        ("Created", v => Human.Ago(v.Meta?.CreatedAt, run.Now)),
+                        ("Services", v =>
+                            string.Join(", ", GetUsers(services, v).Select(ObjectNaming.GetName).Order(StringComparer.Ordinal))
+                        )
+                    )
+            );
         });
     }
 
@@ -161,14 +196,23 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     private async Task RequireUnusedAsync(Invocation run, string name, IReadOnlyList<T> versions)
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
-        string[] users = [.. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}"))];
+        string[] users =
+        [
+            .. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}")),
+        ];
         Cli.Require(
             users.Length == 0,
             $"{kind} {name} is in use, so none of its {versions.Count} versions was removed: {string.Join(", ", users)}. "
-                + "Change the services first, or remove a single version by its ID");
+                + "Change the services first, or remove a single version by its ID"
+        );
     }
 
-    private IEnumerable<Service> GetUsers(IEnumerable<Service> services, T version) => services.Where(s => s.Spec?.Task is { } task
-        && ((task.Container is { } container && GetIds(container).Contains(version.Id))
-            || task.ResourceReferences.Any(r => r.ResourceType == type && r.ResourceId == version.Id)));
+    private IEnumerable<Service> GetUsers(IEnumerable<Service> services, T version) =>
+        services.Where(s =>
+            s.Spec?.Task is { } task
+            && (
+                (task.Container is { } container && GetIds(container).Contains(version.Id))
+                || task.ResourceReferences.Any(r => r.ResourceType == type && r.ResourceId == version.Id)
+            )
+        );
 }

@@ -14,7 +14,8 @@ internal sealed class DataFile(string description)
 
     private readonly Argument<string?> _argument = new("file")
     {
-        Description = "File with the data, the same as --file", Arity = ArgumentArity.ZeroOrOne,
+        Description = "File with the data, the same as --file",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string?> _flag = Flag.Text("--file", description + " (default: standard input)", "path").WithAlias("-f");

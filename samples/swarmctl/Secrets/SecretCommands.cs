@@ -24,11 +24,21 @@ internal sealed class SecretCommands(Cli cli)
     {
         if (run.Get(_driver) is not { Length: > 0 } driver)
         {
-            return new SecretSpec { Annotations = annotations, Templating = templating, Data = await file.ReadAsync(run) };
+            return new SecretSpec
+            {
+                Annotations = annotations,
+                Templating = templating,
+                Data = await file.ReadAsync(run),
+            };
         }
 
         Cli.Require(!file.IsSet(run), "use --driver or a file, not both");
-        return new SecretSpec { Annotations = annotations, Templating = templating, Driver = new Driver { Name = driver } };
+        return new SecretSpec
+        {
+            Annotations = annotations,
+            Templating = templating,
+            Driver = new Driver { Name = driver },
+        };
     }
 
     protected override void Print(TextWriter output, FieldList fields, Secret data)

@@ -16,7 +16,8 @@ internal static class ScaleCommand
     {
         Argument<string[]> scales = new("service ID=replicas")
         {
-            Description = "Services with their new numbers of replicas, such as web=5", Arity = ArgumentArity.OneOrMore,
+            Description = "Services with their new numbers of replicas, such as web=5",
+            Arity = ArgumentArity.OneOrMore,
         };
         var wait = new WaitFlags();
         return cli.CreateCommand("scale", "Change the number of replicas of services", [scales, .. wait.Symbols], async run =>
@@ -47,11 +48,15 @@ internal static class ScaleCommand
     /// <returns>Completes when the note is printed.</returns>
     public static async Task ReportEndAsync(Invocation run, Service before)
     {
-        if (ScalingFlags.FindRange(before.Spec) is { } range
-            && ScalingFlags.FindRange((await run.Client.Services.ResolveAsync(before.Id, run.Cancellation)).Spec) is null)
+        if (
+            ScalingFlags.FindRange(before.Spec) is { } range
+            && ScalingFlags.FindRange((await run.Client.Services.ResolveAsync(before.Id, run.Cancellation)).Spec) is null
+        )
         {
             string name = before.Spec.Annotations.Name;
-            await run.Cli.Error.WriteLineAsync($"{name} no longer scales by itself. To start this again: swarmctl service update {name} --replicas {range}");
+            await run.Cli.Error.WriteLineAsync(
+                $"{name} no longer scales by itself. To start this again: swarmctl service update {name} --replicas {range}"
+            );
         }
     }
 
@@ -59,12 +64,15 @@ internal static class ScaleCommand
     {
         int separator = text.LastIndexOf('=');
         ulong replicas = 0;
-        bool ok = separator > 0
-            && ulong.TryParse(text.AsSpan(separator + 1), NumberStyles.None, CultureInfo.InvariantCulture, out replicas);
+        bool ok =
+            separator > 0 && ulong.TryParse(text.AsSpan(separator + 1), NumberStyles.None, CultureInfo.InvariantCulture, out replicas);
         Cli.Require(ok, $"invalid argument \"{text}\": use SERVICE=REPLICAS, such as web=5");
         return (text[..separator], replicas);
     }
 
-    private static void SetReplicas(ServiceSpec spec, string name, ulong replicas) => Cli.Require(
-        ServiceSpecMapper.TrySetReplicas(spec, replicas), $"service {name} is global: it has one task on each node, and no number of replicas");
+    private static void SetReplicas(ServiceSpec spec, string name, ulong replicas) =>
+        Cli.Require(
+            ServiceSpecMapper.TrySetReplicas(spec, replicas),
+            $"service {name} is global: it has one task on each node, and no number of replicas"
+        );
 }

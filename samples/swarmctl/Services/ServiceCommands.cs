@@ -20,22 +20,24 @@ internal static class ServiceCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "service",
-        "Service management",
-        Create(cli),
-        HistoryCommands.Difference(cli),
-        HistoryCommands.History(cli),
-        Inspect(cli),
-        CreateList(cli, "ls", "List services", stack: null),
-        LogsCommand.ForServices(cli),
-        PsCommand.ForServices(cli),
-        RebalanceCommand.Build(cli),
-        Remove(cli),
-        RollbackCommand.Build(cli),
-        ScaleCommand.Build(cli),
-        Update(cli),
-        WhyCommand.ForServices(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "service",
+            "Service management",
+            Create(cli),
+            HistoryCommands.Difference(cli),
+            HistoryCommands.History(cli),
+            Inspect(cli),
+            CreateList(cli, "ls", "List services", stack: null),
+            LogsCommand.ForServices(cli),
+            PsCommand.ForServices(cli),
+            RebalanceCommand.Build(cli),
+            Remove(cli),
+            RollbackCommand.Build(cli),
+            ScaleCommand.Build(cli),
+            Update(cli),
+            WhyCommand.ForServices(cli)
+        );
 
     private static Command Create(Cli cli)
     {
@@ -78,18 +80,26 @@ internal static class ServiceCommands
                 };
                 string? image = run.Get(flags.Image);
                 Action<ServiceSpec> setImage = await flags.Registry.PrepareAsync(
-                    run, image ?? service.Spec.Task?.Container?.Image, isNew: image is not null);
-                bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(service, spec =>
-                {
-                    mapper.Apply(spec);
-                    setImage(spec);
-                }, run.Cancellation);
+                    run,
+                    image ?? service.Spec.Task?.Container?.Image,
+                    isNew: image is not null
+                );
+                bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(
+                    service,
+                    spec =>
+                    {
+                        mapper.Apply(spec);
+                        setImage(spec);
+                    },
+                    run.Cancellation
+                );
                 await ScaleCommand.ReportEndAsync(run, service);
                 if (!hasChanged)
                 {
                     await run.Cli.Error.WriteLineAsync(
                         $"Nothing to change: service {ObjectNaming.GetName(service)} already has these settings. "
-                            + "--force replaces its tasks anyway.");
+                            + "--force replaces its tasks anyway."
+                    );
                 }
             }
 
@@ -120,11 +130,14 @@ internal static class ServiceCommands
         Argument<string[]> ids = ObjectArguments.Ids("service");
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Inspect services", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
-            run,
-            ids,
-            id => run.Client.Services.ResolveAsync(id, run.Cancellation),
-            service => PrintAsync(run, service, run.Get(all))));
+        return cli.CreateCommand("inspect", "Inspect services", [ids, all, .. format.Symbols], run =>
+            format.PrintEachAsync(
+                run,
+                ids,
+                id => run.Client.Services.ResolveAsync(id, run.Cancellation),
+                service => PrintAsync(run, service, run.Get(all))
+            )
+        );
     }
 
     private static async Task PrintAsync(Invocation run, Service service, bool all)
@@ -132,7 +145,8 @@ internal static class ServiceCommands
         IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
         Names names = await run.ReadNamesAsync();
         IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [service.Spec?.Task]);
-        ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault() ?? new ServiceStatus();
+        ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault()
+            ?? new ServiceStatus();
         ServiceFields.Of(service, status, tasks, names, references, run.Now).WriteTo(run.Output);
         ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
@@ -154,11 +168,17 @@ internal static class ServiceCommands
     private static Command CreateList(Cli cli, string name, string description, Argument<string>? stack)
     {
         var flags = new ListFlags();
-        var filter = new FilterFlag("name=web, mode=global, label=KEY=VALUE or id=ID", ["id", "name", "mode", FilterFlag.Label], _filterValues);
+        var filter = new FilterFlag(
+            "name=web, mode=global, label=KEY=VALUE or id=ID",
+            ["id", "name", "mode", FilterFlag.Label],
+            _filterValues
+        );
         Symbol[] symbols = [.. stack is null ? Array.Empty<Symbol>() : [stack], filter.Option, .. flags.Symbols];
         return cli.CreateCommand(name, description, symbols, async run =>
         {
-            ListServicesRequest.Types.Filters? ofStack = stack is null ? null : new() { Labels = { [StackLabels.Namespace] = run.Get(stack) } };
+            ListServicesRequest.Types.Filters? ofStack = stack is null
+                ? null
+                : new() { Labels = { [StackLabels.Namespace] = run.Get(stack) } };
             IReadOnlyList<Service> all = await run.Client.Services.ListAsync(ofStack, run.Cancellation);
             if (stack is not null && all.Count == 0)
             {
@@ -167,7 +187,9 @@ internal static class ServiceCommands
             }
 
             Service[] services = Names.Sort(
-                all.Where(s => filter.Matches(run, s, (_, mode) => string.Equals(ModeOf(s), mode, StringComparison.OrdinalIgnoreCase))), ObjectNaming.GetName);
+                all.Where(s => filter.Matches(run, s, (_, mode) => string.Equals(ModeOf(s), mode, StringComparison.OrdinalIgnoreCase))),
+                ObjectNaming.GetName
+            );
             IReadOnlyList<ServiceStatus> statuses = run.Get(flags.Quiet)
                 ? []
                 : await run.Client.Services.GetStatusesAsync(services.Select(static s => s.Id), run.Cancellation);
@@ -180,13 +202,19 @@ internal static class ServiceCommands
     private static TextTable Table(IReadOnlyList<Service> services, IEnumerable<ServiceStatus> statuses)
     {
         Dictionary<string, ServiceStatus> byId = statuses.ToDictionary(static s => s.ServiceId);
-        TextTable table = TextTable.Of(
+        TextTable table = TextTable
+            .Of(
                 services,
                 ("ID", static s => s.Id),
                 ("Name", ObjectNaming.GetName),
                 ("Image", static s => TaskWork.GetName(s.Spec?.Task)),
-                ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus())))
-            .AddColumn("Mode", services.Select(ModeOf), isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated))
+                ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus()))
+            )
+            .AddColumn(
+                "Mode",
+                services.Select(ModeOf),
+                isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated)
+            )
             .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
         return services.Any(static s => RangeOf(s).Length > 0) ? table.AddColumn("Scaling", services.Select(RangeOf)) : table;
     }
@@ -203,9 +231,9 @@ internal static class ServiceCommands
     {
         Argument<string[]> ids = ObjectArguments.Ids("service");
         return cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
-        {
-            await run.Client.Services.RemoveAsync((await run.Client.Services.ResolveAsync(id, run.Cancellation)).Id, run.Cancellation);
-            run.Output.WriteLine(id);
-        }));
+            {
+                await run.Client.Services.RemoveAsync((await run.Client.Services.ResolveAsync(id, run.Cancellation)).Id, run.Cancellation);
+                run.Output.WriteLine(id);
+            }));
     }
 }

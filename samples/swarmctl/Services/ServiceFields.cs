@@ -27,7 +27,8 @@ internal static class ServiceFields
         IReadOnlyCollection<ClusterTask> tasks,
         Names names,
         IReadOnlyDictionary<string, string> references,
-        DateTimeOffset now)
+        DateTimeOffset now
+    )
     {
         var fields = new FieldList();
         fields.Add("ID", service.Id);
@@ -74,9 +75,10 @@ internal static class ServiceFields
         {
             string restarts = string.Create(CultureInfo.InvariantCulture, $"{RestartBackoff.GetRestarts(task)} restarts in a row");
             DateTimeOffset start = (task.Meta?.CreatedAt.ToTime() ?? now) + RestartBackoff.GetDelay(task);
-            string next = task.DesiredState < TaskState.Running && start > now
-                ? ", next start in " + GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling((start - now).TotalSeconds)))
-                : "";
+            string next =
+                task.DesiredState < TaskState.Running && start > now
+                    ? ", next start in " + GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling((start - now).TotalSeconds)))
+                    : "";
             fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {restarts}{next}");
         }
     }
@@ -100,13 +102,18 @@ internal static class ServiceFields
     /// <param name="service">The service.</param>
     /// <param name="status">The numbers of its tasks.</param>
     /// <returns>The text.</returns>
-    public static string Replicas(Service service, ServiceStatus status) => service.Spec?.ModeCase switch
-    {
-        ServiceSpec.ModeOneofCase.ReplicatedJob when !JobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
-        ServiceSpec.ModeOneofCase.ReplicatedJob =>
-            string.Create(CultureInfo.InvariantCulture, $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"),
-        ServiceSpec.ModeOneofCase.GlobalJob =>
-            string.Create(CultureInfo.InvariantCulture, $"{status.CompletedTasks}/{status.CompletedTasks + status.DesiredTasks} completed"),
-        _ => string.Create(CultureInfo.InvariantCulture, $"{status.RunningTasks}/{status.DesiredTasks}"),
-    };
+    public static string Replicas(Service service, ServiceStatus status) =>
+        service.Spec?.ModeCase switch
+        {
+            ServiceSpec.ModeOneofCase.ReplicatedJob when !JobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
+            ServiceSpec.ModeOneofCase.ReplicatedJob => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"
+            ),
+            ServiceSpec.ModeOneofCase.GlobalJob => string.Create(
+                CultureInfo.InvariantCulture,
+                $"{status.CompletedTasks}/{status.CompletedTasks + status.DesiredTasks} completed"
+            ),
+            _ => string.Create(CultureInfo.InvariantCulture, $"{status.RunningTasks}/{status.DesiredTasks}"),
+        };
 }

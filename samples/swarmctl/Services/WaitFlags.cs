@@ -26,13 +26,14 @@ internal sealed class WaitFlags
     private readonly Option<TimeSpan?> _timeout = Flag.Duration("--wait-timeout", "Maximum time to wait (default 5m0s)");
 
     /// <summary>Creates the flags.</summary>
-    public WaitFlags() => _detach.Validators.Add(result =>
-    {
-        if (result.GetValue(_detach) == true && result.GetValue(_wait))
+    public WaitFlags() =>
+        _detach.Validators.Add(result =>
         {
-            result.AddError("use --wait or --detach, not both");
-        }
-    });
+            if (result.GetValue(_detach) == true && result.GetValue(_wait))
+            {
+                result.AddError("use --wait or --detach, not both");
+            }
+        });
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> Symbols => [_wait, _detach, _quiet, _timeout];
@@ -66,11 +67,23 @@ internal sealed class WaitFlags
         try
         {
             // All waits start now, so they end after the same time limit.
-            results = await ReportAsync(run, ids, progress => Task.WhenAll(ids.Select(id => TryAsync(() => run.Client.Services.WaitAsync(
-                id,
-                new ServiceWaitOptions { Timeout = timeout, StableFor = _stableFor, AcceptsRollback = isUnchanged(id) },
-                progress,
-                run.Cancellation)))));
+            results = await ReportAsync(run, ids, progress => Task.WhenAll(
+                    ids.Select(id =>
+                        TryAsync(() =>
+                            run.Client.Services.WaitAsync(
+                                id,
+                                new ServiceWaitOptions
+                                {
+                                    Timeout = timeout,
+                                    StableFor = _stableFor,
+                                    AcceptsRollback = isUnchanged(id),
+                                },
+                                progress,
+                                run.Cancellation
+                            )
+                        )
+                    )
+                ));
             string[] converged = [.. ids.Where((_, index) => results[index] is null)];
             results = [.. results, await TryAsync(() => WarnAboutPortsAsync(run, converged))];
         }
@@ -108,7 +121,11 @@ internal sealed class WaitFlags
         if (progress.IsJob)
         {
             return $"{progress.Name}: {progress.Updated}/{progress.Desired} completed, {progress.Running} running"
-                + (progress.Phase != ServicePhase.Converged ? ", " + state : progress.Reason.Length > 0 ? ", " + progress.Reason : "");
+                + (
+                    progress.Phase != ServicePhase.Converged ? ", " + state
+                    : progress.Reason.Length > 0 ? ", " + progress.Reason
+                    : ""
+                );
         }
 
         string updated = progress.Updated == progress.Running ? "" : $"{progress.Updated}/{progress.Desired} updated, ";
@@ -152,18 +169,21 @@ internal sealed class WaitFlags
         : run.Cli.IsLive ? LiveAsync(serviceIds, wait)
         : wait(new Reporter<ServiceProgress>(p => run.Output.WriteLine(Line(p))));
 
-    private static Task<T> LiveAsync<T>(string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) => AnsiConsole
-        .Progress()
-        .Columns(new SpinnerColumn(), new ProgressBarColumn(), new TaskDescriptionColumn { Alignment = Justify.Left })
-        .StartAsync(context =>
-        {
-            var bars = serviceIds.ToDictionary(static id => id, _ => context.AddTask("waiting"), StringComparer.Ordinal);
-            return wait(new Reporter<ServiceProgress>(p =>
+    private static Task<T> LiveAsync<T>(string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) =>
+        AnsiConsole
+            .Progress()
+            .Columns(new SpinnerColumn(), new ProgressBarColumn(), new TaskDescriptionColumn { Alignment = Justify.Left })
+            .StartAsync(context =>
             {
-                ProgressTask bar = bars[p.ServiceId];
-                bar.MaxValue = Math.Max(p.Desired, 1);
-                bar.Value = p.Phase == ServicePhase.Converged ? bar.MaxValue : Math.Min(p.Updated, bar.MaxValue);
-                bar.Description = Markup.Escape(Line(p));
-            }));
-        });
+                var bars = serviceIds.ToDictionary(static id => id, _ => context.AddTask("waiting"), StringComparer.Ordinal);
+                return wait(
+                    new Reporter<ServiceProgress>(p =>
+                    {
+                        ProgressTask bar = bars[p.ServiceId];
+                        bar.MaxValue = Math.Max(p.Desired, 1);
+                        bar.Value = p.Phase == ServicePhase.Converged ? bar.MaxValue : Math.Min(p.Updated, bar.MaxValue);
+                        bar.Description = Markup.Escape(Line(p));
+                    })
+                );
+            });
 }

@@ -36,7 +36,15 @@ internal static class WorkFields
         Resources(fields, "Limits", spec?.Resources?.Limits, indent);
         if (spec?.Resources is { } resources)
         {
-            fields.AddIfSet(indent + "Swap", resources.SwapBytes switch { null => "", -1 => "unlimited", { } bytes => Human.Bytes(bytes) });
+            fields.AddIfSet(
+                indent + "Swap",
+                resources.SwapBytes switch
+                {
+                    null => "",
+                    -1 => "unlimited",
+                    { } bytes => Human.Bytes(bytes),
+                }
+            );
             fields.AddIfSet(indent + "Swappiness", resources.MemorySwappiness?.ToString(CultureInfo.InvariantCulture));
         }
 
@@ -72,8 +80,10 @@ internal static class WorkFields
         fields.AddIfSet(inner + "Configs", List(container.Configs.Select(static c => File(c.ConfigName, c.File))));
         fields.AddIfSet(inner + "CapAdd", List(container.CapabilityAdd));
         fields.AddIfSet(inner + "CapDrop", List(container.CapabilityDrop));
-        fields.AddIfSet(inner + "Ulimits", List(container.Ulimits.Select(static u =>
-            string.Create(CultureInfo.InvariantCulture, $"{u.Name}={u.Soft}:{u.Hard}"))));
+        fields.AddIfSet(
+            inner + "Ulimits",
+            List(container.Ulimits.Select(static u => string.Create(CultureInfo.InvariantCulture, $"{u.Name}={u.Soft}:{u.Hard}")))
+        );
         PolicyFields.Add(fields, container.Healthcheck, inner);
         Security(fields, container, inner);
         Names(fields, container, inner);
@@ -91,7 +101,9 @@ internal static class WorkFields
         fields.AddLabels(indent + "Sysctls", indent + " ", container.Sysctls);
         fields.AddIfSet(indent + "Stop Signal", container.StopSignal);
         fields.AddIfSet(
-            indent + "Stop Grace", container.StopGracePeriod is { } grace ? GoDuration.Format(grace.OrDefault(TimeSpan.Zero)) : "");
+            indent + "Stop Grace",
+            container.StopGracePeriod is { } grace ? GoDuration.Format(grace.OrDefault(TimeSpan.Zero)) : ""
+        );
     }
 
     private static void Names(FieldList fields, ContainerSpec container, string indent)
@@ -125,7 +137,9 @@ internal static class WorkFields
         fields.AddIfSet(inner + "User", process.User);
         fields.AddIfSet(inner + "Stop Signal", process.StopSignal);
         fields.AddIfSet(
-            inner + "Stop Grace", process.StopGracePeriod is { } grace ? GoDuration.Format(grace.OrDefault(TimeSpan.Zero)) : "");
+            inner + "Stop Grace",
+            process.StopGracePeriod is { } grace ? GoDuration.Format(grace.OrDefault(TimeSpan.Zero)) : ""
+        );
         fields.AddIfSet(inner + "Running", process.RunningWhenListening ? "when listening" : "");
     }
 
@@ -135,9 +149,12 @@ internal static class WorkFields
         fields.AddIfSet(indent + "Configs", NamesOf(ResourceType.Config));
         fields.AddIfSet(indent + "Volumes", NamesOf(ResourceType.Volume));
 
-        string NamesOf(ResourceType type) => List((spec?.ResourceReferences ?? [])
-            .Where(r => r.ResourceType == type)
-            .Select(r => names.GetValueOrDefault(r.ResourceId, r.ResourceId)));
+        string NamesOf(ResourceType type) =>
+            List(
+                (spec?.ResourceReferences ?? [])
+                    .Where(r => r.ResourceType == type)
+                    .Select(r => names.GetValueOrDefault(r.ResourceId, r.ResourceId))
+            );
     }
 
     private static void Resources(FieldList fields, string name, Resources? resources, string indent)
@@ -150,8 +167,14 @@ internal static class WorkFields
         fields.AddHeading(indent + name);
         fields.AddIfSet(indent + " CPU", resources.NanoCpus == 0 ? "" : Human.Cpus(resources.NanoCpus));
         fields.AddIfSet(indent + " Memory", resources.MemoryBytes == 0 ? "" : Human.Bytes(resources.MemoryBytes));
-        fields.AddIfSet(indent + " Generic", List(resources.Generic.Select(static g =>
-            $"{g.DiscreteResourceSpec?.Kind}={(g.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)}")));
+        fields.AddIfSet(
+            indent + " Generic",
+            List(
+                resources.Generic.Select(static g =>
+                    $"{g.DiscreteResourceSpec?.Kind}={(g.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)}"
+                )
+            )
+        );
     }
 
     private static string List(IEnumerable<string> values)

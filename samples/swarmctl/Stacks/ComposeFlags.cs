@@ -10,13 +10,19 @@ internal sealed class ComposeFlags
     private const string StandardInput = "-";
 
     private readonly Option<string[]> _files = Flag.Texts(
-        "--compose-file", "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority",
-        "path").WithAlias("-c", "--bundle-file"); // Docker 1.12 to 19.03 has the second name.
+            "--compose-file",
+            "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority",
+            "path"
+        )
+        .WithAlias("-c", "--bundle-file"); // Docker 1.12 to 19.03 has the second name.
 
     private readonly Option<string[]> _profiles = Flag.Texts("--profile", "Also use the services of this profile", "name");
 
     private readonly Option<string[]> _variables = Flag.Texts(
-        "--env-file", "File with variables for the Compose files, one NAME=VALUE in each line (default .env beside the first file)", "path");
+        "--env-file",
+        "File with variables for the Compose files, one NAME=VALUE in each line (default .env beside the first file)",
+        "path"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> Symbols => [_files, _profiles, _variables];
@@ -35,12 +41,13 @@ internal sealed class ComposeFlags
     /// <summary>Gets the options for reading the files.</summary>
     /// <param name="run">The run of the command.</param>
     /// <returns>The options.</returns>
-    public ComposeOptions GetOptions(Invocation run) => new()
-    {
-        Profiles = run.Get(_profiles) ?? [],
-        VariableFiles = run.Get(_variables) is { Length: > 0 } variables ? variables : null,
-        ReadFile = static path => path == StandardInput ? ReadInput() : File.ReadAllBytes(path),
-    };
+    public ComposeOptions GetOptions(Invocation run) =>
+        new()
+        {
+            Profiles = run.Get(_profiles) ?? [],
+            VariableFiles = run.Get(_variables) is { Length: > 0 } variables ? variables : null,
+            ReadFile = static path => path == StandardInput ? ReadInput() : File.ReadAllBytes(path),
+        };
 
     private static byte[] ReadInput()
     {

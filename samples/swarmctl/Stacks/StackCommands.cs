@@ -13,26 +13,33 @@ internal static class StackCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "stack",
-        "Stack management: applications of several services, described in Compose files",
-        Format(cli),
-        StackDeployCommand.Build(cli),
-        List(cli),
-        PsCommand.ForStacks(cli),
-        Remove(cli),
-        ServiceCommands.ListOfStack(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "stack",
+            "Stack management: applications of several services, described in Compose files",
+            Format(cli),
+            StackDeployCommand.Build(cli),
+            List(cli),
+            PsCommand.ForStacks(cli),
+            Remove(cli),
+            ServiceCommands.ListOfStack(cli)
+        );
 
     private static Command Format(Cli cli)
     {
         var files = new ComposeFlags();
         Option<bool> keep = new("--skip-interpolation") { Description = "Keep the variables as they are" };
-        return cli.CreateCommand("config", "Print the merged Compose files, with all values in their long forms", [.. files.Symbols, keep], run =>
-        {
-            ComposeOptions options = files.GetOptions(run);
-            options.KeepVariables = run.Get(keep);
-            return run.Output.WriteAsync(ComposeFile.Format(files.GetFiles(run), options));
-        });
+        return cli.CreateCommand(
+            "config",
+            "Print the merged Compose files, with all values in their long forms",
+            [.. files.Symbols, keep],
+            run =>
+            {
+                ComposeOptions options = files.GetOptions(run);
+                options.KeepVariables = run.Get(keep);
+                return run.Output.WriteAsync(ComposeFile.Format(files.GetFiles(run), options));
+            }
+        );
     }
 
     private static Command List(Cli cli)
@@ -41,9 +48,21 @@ internal static class StackCommands
         return cli.CreateCommand("ls", "List stacks", flags.Symbols, async run =>
         {
             IReadOnlyList<StackSummary> stacks = await run.Client.ListStacksAsync(run.Cancellation);
-            Struct[] objects = [.. stacks.Select(static s => Structs.Of(("name", Structs.Text(s.Name)), ("services", Value.ForNumber(s.Services))))];
-            run.PrintList(flags, objects, static o => o.Fields["name"].StringValue, () => TextTable.Of(
-                stacks, ("Name", static s => s.Name), ("Services", static s => s.Services.ToString(CultureInfo.InvariantCulture))));
+            Struct[] objects =
+            [
+                .. stacks.Select(static s => Structs.Of(("name", Structs.Text(s.Name)), ("services", Value.ForNumber(s.Services)))),
+            ];
+            run.PrintList(
+                flags,
+                objects,
+                static o => o.Fields["name"].StringValue,
+                () =>
+                    TextTable.Of(
+                        stacks,
+                        ("Name", static s => s.Name),
+                        ("Services", static s => s.Services.ToString(CultureInfo.InvariantCulture))
+                    )
+            );
         });
     }
 

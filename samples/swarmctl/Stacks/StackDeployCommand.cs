@@ -17,14 +17,18 @@ internal static class StackDeployCommand
         Argument<string> name = new("stack") { Description = "Name of the stack. The names of its services start with it" };
         var files = new ComposeFlags();
         var wait = new WaitFlags();
-        Option<bool> prune = new("--prune") { Description = "Remove the services, networks, secrets and configs that the Compose file no longer contains" };
+        Option<bool> prune = new("--prune")
+        {
+            Description = "Remove the services, networks, secrets and configs that the Compose file no longer contains",
+        };
         Option<bool> onlyPlan = new("--dry-run") { Description = "Only print what would change" };
         Option<string?> resolve = Flag.OneOf(
             "--resolve-image",
             "When to ask registries for the digests of images, so that all nodes run the same image (default always)",
             "always",
             "changed",
-            "never");
+            "never"
+        );
         Option<bool> withAuth = new("--with-registry-auth")
         {
             Description = "Send the credentials of 'docker login' to the nodes, so that they can pull the images",
@@ -71,8 +75,7 @@ internal static class StackDeployCommand
         }
         catch (SwarmException) when (writer.HasCreated)
         {
-            await run.Cli.Error.WriteLineAsync(
-                $"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
+            await run.Cli.Error.WriteLineAsync($"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
             throw;
         }
     }

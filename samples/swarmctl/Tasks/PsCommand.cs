@@ -31,7 +31,8 @@ internal static class PsCommand
     {
         Argument<string[]> ids = new("service ID") { Description = "IDs or names of services", Arity = ArgumentArity.OneOrMore };
         return Create(cli, "List the tasks of services, including earlier tasks of each slot", ids, async (run, reference, filters) =>
-            filters.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id));
+            filters.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id)
+        );
     }
 
     /// <summary>Creates the command for stacks.</summary>
@@ -43,7 +44,9 @@ internal static class PsCommand
         return Create(cli, "List the tasks of stacks, including earlier tasks of each slot", names, async (run, name, filters) =>
         {
             IReadOnlyList<Service> services = await run.Client.Services.ListAsync(
-                new() { Labels = { [StackLabels.Namespace] = name } }, run.Cancellation);
+                new() { Labels = { [StackLabels.Namespace] = name } },
+                run.Cancellation
+            );
             Cli.Require(services.Count > 0, $"nothing found in stack: {name}");
             filters.ServiceIds.AddRange(services.Select(static s => s.Id));
         });
@@ -60,11 +63,16 @@ internal static class PsCommand
             Arity = ArgumentArity.ZeroOrMore,
         };
         return Create(cli, "List the tasks on nodes, including ended tasks", ids, async (run, reference, filters) =>
-            filters.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id));
+            filters.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id)
+        );
     }
 
     private static Command Create(
-        Cli cli, string description, Argument<string[]> ids, Func<Invocation, string, ListTasksRequest.Types.Filters, Task> select)
+        Cli cli,
+        string description,
+        Argument<string[]> ids,
+        Func<Invocation, string, ListTasksRequest.Types.Filters, Task> select
+    )
     {
         var flags = new ListFlags();
         var filter = new FilterFlag("name=web.1, node=node-1, desired-state=running or id=ID", _filters.Keys, _filterValues);

@@ -13,14 +13,15 @@ internal static class PsTable
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The sorted tasks.</returns>
     public static IReadOnlyList<ClusterTask> Sort(IEnumerable<ClusterTask> tasks, Names names) =>
-    [
-        .. tasks.OrderBy(t => Names.SortKey(names.Service(t.ServiceId)), StringComparer.Ordinal)
-            .ThenBy(static t => t.Slot)
-            .ThenBy(t => names.HasSlotNumber(t) ? "" : Names.SortKey(names.Node(t.NodeId)), StringComparer.Ordinal)
-            .ThenByDescending(static t => t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue)
-            .ThenBy(static t => t.DesiredState)
-            .ThenBy(static t => t.Id, StringComparer.Ordinal),
-    ];
+        [
+            .. tasks
+                .OrderBy(t => Names.SortKey(names.Service(t.ServiceId)), StringComparer.Ordinal)
+                .ThenBy(static t => t.Slot)
+                .ThenBy(t => names.HasSlotNumber(t) ? "" : Names.SortKey(names.Node(t.NodeId)), StringComparer.Ordinal)
+                .ThenByDescending(static t => t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue)
+                .ThenBy(static t => t.DesiredState)
+                .ThenBy(static t => t.Id, StringComparer.Ordinal),
+        ];
 
     /// <summary>Creates the table.</summary>
     /// <param name="tasks">The result of <see cref="Sort"/>, or a part of it.</param>
@@ -42,7 +43,8 @@ internal static class PsTable
                 TaskTables.State(task.DesiredState),
                 TaskTables.LastState(task, now),
                 TaskReasons.Of(task),
-                string.Join(", ", (task.Status?.PortStatus?.Ports ?? []).Select(TaskFields.Port)));
+                string.Join(", ", (task.Status?.PortStatus?.Ports ?? []).Select(TaskFields.Port))
+            );
             previous = name;
         }
 

@@ -19,32 +19,36 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     /// <summary>Converts the story of a service for JSON and templates.</summary>
     /// <param name="story">The story.</param>
     /// <returns>The message.</returns>
-    public static Struct ToStruct(ServiceStory story) => Structs.Of(
-        ("service", Structs.Text(story.Progress.Name)),
-        ("phase", Structs.Text(Wire.Name(story.Progress.Phase))),
-        ("desired", Value.ForNumber(story.Progress.Desired)),
-        ("running", Value.ForNumber(story.Progress.Running)),
-        ("summary", Structs.Text(story.Summary)),
-        ("advice", Structs.Text(story.Advice)),
-        ("slots", Structs.List(story.Slots, ToStruct)),
-        ("missingNodes", Structs.List(story.MissingNodes, ToStruct)),
-        ("portProblems", Value.ForList([.. story.PortProblems.Select(Structs.Text)])),
-        ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
-        ("scalingProblem", Structs.Text(story.Scaling.Problem)),
-        ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct)));
+    public static Struct ToStruct(ServiceStory story) =>
+        Structs.Of(
+            ("service", Structs.Text(story.Progress.Name)),
+            ("phase", Structs.Text(Wire.Name(story.Progress.Phase))),
+            ("desired", Value.ForNumber(story.Progress.Desired)),
+            ("running", Value.ForNumber(story.Progress.Running)),
+            ("summary", Structs.Text(story.Summary)),
+            ("advice", Structs.Text(story.Advice)),
+            ("slots", Structs.List(story.Slots, ToStruct)),
+            ("missingNodes", Structs.List(story.MissingNodes, ToStruct)),
+            ("portProblems", Value.ForList([.. story.PortProblems.Select(Structs.Text)])),
+            ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
+            ("scalingProblem", Structs.Text(story.Scaling.Problem)),
+            ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct))
+        );
 
     /// <summary>Converts the story of a slot for JSON and templates.</summary>
     /// <param name="story">The story.</param>
     /// <returns>The message.</returns>
-    public static Struct ToStruct(SlotStory story) => Structs.Of(
-        ("name", Structs.Text(story.Name)),
-        ("task", Structs.Text(story.TaskId)),
-        ("condition", Structs.Text(Wire.Name(story.Condition))),
-        ("summary", Structs.Text(story.Summary)),
-        ("since", Structs.Time(story.Since)),
-        ("advice", Structs.Text(story.Advice)),
-        ("nodes", Structs.List(story.Obstacles, ToStruct)),
-        ("earlierTasks", Structs.List(story.Attempts, ToStruct)));
+    public static Struct ToStruct(SlotStory story) =>
+        Structs.Of(
+            ("name", Structs.Text(story.Name)),
+            ("task", Structs.Text(story.TaskId)),
+            ("condition", Structs.Text(Wire.Name(story.Condition))),
+            ("summary", Structs.Text(story.Summary)),
+            ("since", Structs.Time(story.Since)),
+            ("advice", Structs.Text(story.Advice)),
+            ("nodes", Structs.List(story.Obstacles, ToStruct)),
+            ("earlierTasks", Structs.List(story.Attempts, ToStruct))
+        );
 
     /// <summary>Prints the story of a service.</summary>
     /// <param name="story">The story.</param>
@@ -102,7 +106,9 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
 
         foreach (ScalingDecision decision in scaling.Decisions.TakeLast(all ? int.MaxValue : MaxDecisions))
         {
-            output.WriteLine($"  {Human.Ago(decision.DecidedAt, now)}, from {decision.FromReplicas} to {decision.ToReplicas}: {decision.Reason}.");
+            output.WriteLine(
+                $"  {Human.Ago(decision.DecidedAt, now)}, from {decision.FromReplicas} to {decision.ToReplicas}: {decision.Reason}."
+            );
         }
     }
 
@@ -128,20 +134,28 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         WriteAdvice(story.Advice);
     }
 
-    private static Struct ToStruct(ScalingDecision decision) => Structs.Of(
-        ("time", Structs.Time(decision.DecidedAt?.ToDateTimeOffset())),
-        ("from", Value.ForNumber(decision.FromReplicas)),
-        ("to", Value.ForNumber(decision.ToReplicas)),
-        ("reason", Structs.Text(decision.Reason)));
+    private static Struct ToStruct(ScalingDecision decision) =>
+        Structs.Of(
+            ("time", Structs.Time(decision.DecidedAt?.ToDateTimeOffset())),
+            ("from", Value.ForNumber(decision.FromReplicas)),
+            ("to", Value.ForNumber(decision.ToReplicas)),
+            ("reason", Structs.Text(decision.Reason))
+        );
 
-    private static Struct ToStruct(NodeObstacle obstacle) => Structs.Of(
-        ("node", Structs.Text(obstacle.Node)), ("reason", Structs.Text(Wire.Name(obstacle.Reason))), ("text", Structs.Text(obstacle.Text)));
+    private static Struct ToStruct(NodeObstacle obstacle) =>
+        Structs.Of(
+            ("node", Structs.Text(obstacle.Node)),
+            ("reason", Structs.Text(Wire.Name(obstacle.Reason))),
+            ("text", Structs.Text(obstacle.Text))
+        );
 
-    private static Struct ToStruct(SlotAttempt attempt) => Structs.Of(
-        ("task", Structs.Text(attempt.TaskId)),
-        ("end", Structs.Text(attempt.Text)),
-        ("time", Structs.Time(attempt.At)),
-        ("count", Value.ForNumber(attempt.Count)));
+    private static Struct ToStruct(SlotAttempt attempt) =>
+        Structs.Of(
+            ("task", Structs.Text(attempt.TaskId)),
+            ("end", Structs.Text(attempt.Text)),
+            ("time", Structs.Time(attempt.At)),
+            ("count", Value.ForNumber(attempt.Count))
+        );
 
     private static string Join(IReadOnlyList<string> names, int max)
     {

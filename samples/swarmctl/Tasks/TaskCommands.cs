@@ -10,20 +10,21 @@ internal static class TaskCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "task",
-        "Task management",
-        ExecCommand.Build(cli),
-        Inspect(cli),
-        List(cli),
-        LogsCommand.ForTasks(cli),
-        Remove(cli),
-        WhyCommand.ForTasks(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup(
+            "task",
+            "Task management",
+            ExecCommand.Build(cli),
+            Inspect(cli),
+            List(cli),
+            LogsCommand.ForTasks(cli),
+            Remove(cli),
+            WhyCommand.ForTasks(cli)
+        );
 
     /// <summary>Creates the argument for the id of a task.</summary>
     /// <returns>The argument.</returns>
-    public static Argument<string> Id() =>
-        new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
+    public static Argument<string> Id() => new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
 
     private static Command Inspect(Cli cli)
     {

@@ -53,7 +53,8 @@ internal static class TaskFields
 
     private static bool IsSamePort(PortConfig reported, PortConfig configured) =>
         configured is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: 0 }
-        && reported.TargetPort == configured.TargetPort && reported.Protocol == configured.Protocol;
+        && reported.TargetPort == configured.TargetPort
+        && reported.Protocol == configured.Protocol;
 
     private static void Status(FieldList fields, ClusterTask task, DateTimeOffset now)
     {

@@ -26,15 +26,15 @@ internal static class TaskTables
     /// <param name="now">The current time.</param>
     /// <returns>The table.</returns>
     public static TextTable List(
-        IReadOnlyCollection<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
+        IReadOnlyCollection<ClusterTask> tasks,
+        IReadOnlyCollection<ClusterTask> all,
+        Names names,
+        DateTimeOffset now
+    )
     {
-        TextTable table = Make(
-            TextTable.ListGap,
-            _listHeadings,
-            tasks,
-            all,
-            names,
-            t => [t.Id, SlotName(t, names), State(t.DesiredState), LastState(t, now), names.Node(t.NodeId)]);
+        TextTable table = Make(TextTable.ListGap, _listHeadings, tasks, all, names, t =>
+            [t.Id, SlotName(t, names), State(t.DesiredState), LastState(t, now), names.Node(t.NodeId)]
+        );
 
         // 'service ps' has these columns, as in docker.
         table.AddHidden("Name", tasks.Select(t => t.ServiceId.Length == 0 ? SlotName(t, names) : PsTable.NameOf(t, names)));
@@ -49,14 +49,19 @@ internal static class TaskTables
     /// <param name="names">The names of services and nodes.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The table.</returns>
-    public static TextTable Inspect(
-        IEnumerable<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
+    public static TextTable Inspect(IEnumerable<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
     {
         return Make(TextTable.InspectGap, _inspectHeadings, PsTable.Sort(tasks, names), all, names, t =>
-        [
-            t.Id, Owner(t, names), t.Slot.ToString(CultureInfo.InvariantCulture), TaskWork.GetName(t.Spec), State(t.DesiredState),
-            LastState(t, now), names.Node(t.NodeId),
-        ]);
+            [
+                t.Id,
+                Owner(t, names),
+                t.Slot.ToString(CultureInfo.InvariantCulture),
+                TaskWork.GetName(t.Spec),
+                State(t.DesiredState),
+                LastState(t, now),
+                names.Node(t.NodeId),
+            ]
+        );
     }
 
     /// <summary>Formats a state as in the API.</summary>
@@ -80,7 +85,8 @@ internal static class TaskTables
         IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<ClusterTask> all,
         Names names,
-        Func<ClusterTask, string[]> cells)
+        Func<ClusterTask, string[]> cells
+    )
     {
         ILookup<(string, ulong, string), ClusterTask> slots = all.ToLookup(t => SlotOf(t, names));
         string[] reasons = [.. tasks.Select(t => Reason(t, slots[SlotOf(t, names)]))];
@@ -118,5 +124,11 @@ internal static class TaskTables
     // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
     // container is never replaced.
     private static (string, ulong, string) SlotOf(ClusterTask task, Names names) =>
-        (task.ServiceId, task.Slot, task.ServiceId.Length == 0 ? task.Id : names.HasSlotNumber(task) ? "" : task.NodeId);
+        (
+            task.ServiceId,
+            task.Slot,
+            task.ServiceId.Length == 0 ? task.Id
+            : names.HasSlotNumber(task) ? ""
+            : task.NodeId
+        );
 }

@@ -61,7 +61,9 @@ internal static class StatsCommand
         if (report.MissingNodeIds.Count > 0)
         {
             string nodes = string.Join(", ", report.MissingNodeIds.Select(names.Node));
-            await run.Cli.Error.WriteLineAsync($"Warning: no values from {nodes}. These nodes are not connected, or they are Docker Engines.");
+            await run.Cli.Error.WriteLineAsync(
+                $"Warning: no values from {nodes}. These nodes are not connected, or they are Docker Engines."
+            );
         }
     }
 }

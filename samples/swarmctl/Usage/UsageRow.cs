@@ -29,36 +29,51 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
         Dictionary<string, string> taskNames = tasks.ToDictionary(static t => t.Id, TaskNaming.Name, StringComparer.Ordinal);
         IEnumerable<UsageRow> rows = by switch
         {
-            "service" => usages.Where(static u => u.ServiceId.Length > 0).GroupBy(static u => u.ServiceId)
+            "service" => usages
+                .Where(static u => u.ServiceId.Length > 0)
+                .GroupBy(static u => u.ServiceId)
                 .Select(group => Sum(group.Key, names.Service(group.Key), group)),
             "node" => usages.GroupBy(static u => u.NodeId).Select(group => Sum(group.Key, names.Node(group.Key), group)),
             _ => usages.Select(u => new UsageRow(
-                u.TaskId, taskNames.GetValueOrDefault(u.TaskId, u.TaskId), names.Node(u.NodeId), 1, u.NanoCpus, u.MemoryBytes)),
+                u.TaskId,
+                taskNames.GetValueOrDefault(u.TaskId, u.TaskId),
+                names.Node(u.NodeId),
+                1,
+                u.NanoCpus,
+                u.MemoryBytes
+            )),
         };
-        return [.. rows.OrderBy(static r => Names.SortKey(r.Name), StringComparer.Ordinal).ThenBy(static r => r.Id, StringComparer.Ordinal)];
+        return
+        [
+            .. rows.OrderBy(static r => Names.SortKey(r.Name), StringComparer.Ordinal).ThenBy(static r => r.Id, StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Creates the table.</summary>
     /// <param name="by">One of <c>task</c>, <c>service</c> and <c>node</c>.</param>
     /// <param name="rows">The rows.</param>
     /// <returns>The table.</returns>
-    public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows) => TextTable.Of(
-        rows,
-        ("ID", static r => r.Id),
-        ("Name", static r => r.Name),
-        (by == "task" ? "Node" : "Tasks", r => by == "task" ? r.Node : r.Tasks.ToString(CultureInfo.InvariantCulture)),
-        ("CPU", static r => string.Create(CultureInfo.InvariantCulture, $"{r.NanoCpus / NanosPerCpu * 100:0.0}%")),
-        ("Memory", static r => Human.Bytes(r.MemoryBytes)));
+    public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows) =>
+        TextTable.Of(
+            rows,
+            ("ID", static r => r.Id),
+            ("Name", static r => r.Name),
+            (by == "task" ? "Node" : "Tasks", r => by == "task" ? r.Node : r.Tasks.ToString(CultureInfo.InvariantCulture)),
+            ("CPU", static r => string.Create(CultureInfo.InvariantCulture, $"{r.NanoCpus / NanosPerCpu * 100:0.0}%")),
+            ("Memory", static r => Human.Bytes(r.MemoryBytes))
+        );
 
     /// <summary>Creates the object for JSON and templates.</summary>
     /// <returns>The object.</returns>
-    public Struct ToMessage() => Structs.Of(
-        ("id", Structs.Text(Id)),
-        ("name", Structs.Text(Name)),
-        ("node", Structs.Text(Node)),
-        ("tasks", Value.ForNumber(Tasks)),
-        ("cpus", Value.ForNumber(NanoCpus / NanosPerCpu)),
-        ("memoryBytes", Value.ForNumber(MemoryBytes)));
+    public Struct ToMessage() =>
+        Structs.Of(
+            ("id", Structs.Text(Id)),
+            ("name", Structs.Text(Name)),
+            ("node", Structs.Text(Node)),
+            ("tasks", Value.ForNumber(Tasks)),
+            ("cpus", Value.ForNumber(NanoCpus / NanosPerCpu)),
+            ("memoryBytes", Value.ForNumber(MemoryBytes))
+        );
 
     private static UsageRow Sum(string id, string name, IEnumerable<TaskUsage> usages)
     {

@@ -21,22 +21,35 @@ internal static class HistoryCommands
         {
             ServiceHistory history = await run.Client.Services.GetHistoryAsync(run.Get(id), run.Cancellation);
             IReadOnlyDictionary<string, string> names = await ReadNamesAsync(run, history);
-            run.PrintList(flags, history.Revisions, static r => r.Number.ToString(CultureInfo.InvariantCulture), () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "Revision", "Created", "By", "Changes");
-                ServiceRevision? before = null;
-                foreach (ServiceRevision revision in history.Revisions)
+            run.PrintList(
+                flags,
+                history.Revisions,
+                static r => r.Number.ToString(CultureInfo.InvariantCulture),
+                () =>
                 {
-                    // After a rollback, the author has changed an earlier revision.
-                    before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
-                    string mark = revision.Number == history.Current ? " *" : "";
-                    string by = revision.RestoredBy.Length == 0 ? revision.Author : $"{revision.Author}; restored by {revision.RestoredBy}".TrimStart(';', ' ');
-                    table.Add($"{revision.Number}{mark}", Human.Ago(revision.CreatedAt, run.Now), by, Summarize(before, revision, names));
-                    before = revision;
-                }
+                    var table = new TextTable(TextTable.ListGap, "Revision", "Created", "By", "Changes");
+                    ServiceRevision? before = null;
+                    foreach (ServiceRevision revision in history.Revisions)
+                    {
+                        // After a rollback, the author has changed an earlier revision.
+                        before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
+                        string mark = revision.Number == history.Current ? " *" : "";
+                        string by =
+                            revision.RestoredBy.Length == 0
+                                ? revision.Author
+                                : $"{revision.Author}; restored by {revision.RestoredBy}".TrimStart(';', ' ');
+                        table.Add(
+                            $"{revision.Number}{mark}",
+                            Human.Ago(revision.CreatedAt, run.Now),
+                            by,
+                            Summarize(before, revision, names)
+                        );
+                        before = revision;
+                    }
 
-                return table;
-            });
+                    return table;
+                }
+            );
             if (!flags.Symbols.OfType<Option>().Any(run.Result.IsSet))
             {
                 new StoryWriter(run.Output, run.Now, all: true).WriteScaling(history.Scaling);
@@ -68,7 +81,8 @@ internal static class HistoryCommands
             if (changes.Count == 0)
             {
                 await run.Cli.Error.WriteLineAsync(
-                    before == after ? $"The service has only revision {after}." : $"The revisions {before} and {after} are equal.");
+                    before == after ? $"The service has only revision {after}." : $"The revisions {before} and {after} are equal."
+                );
             }
         });
     }
@@ -79,17 +93,26 @@ internal static class HistoryCommands
     private static string Summarize(ServiceRevision? before, ServiceRevision revision, IReadOnlyDictionary<string, string> names) =>
         before?.Spec is null || revision.Spec is null
             ? ""
-            : string.Join("; ", SpecDifference.Between(before.Spec, revision.Spec, names).Select(c => Format(c.Name, WithRanges(c, before, revision))));
+            : string.Join(
+                "; ",
+                SpecDifference.Between(before.Spec, revision.Spec, names).Select(c => Format(c.Name, WithRanges(c, before, revision)))
+            );
 
     // A revision with a range contains the minimum, and not the number that scaling chose.
-    private static SpecChange WithRanges(SpecChange change, ServiceRevision before, ServiceRevision after) => change.Path == "replicated.replicas"
-        ? change with { Before = ScalingFlags.FindRange(before.Spec) ?? change.Before, After = ScalingFlags.FindRange(after.Spec) ?? change.After }
-        : change;
+    private static SpecChange WithRanges(SpecChange change, ServiceRevision before, ServiceRevision after) =>
+        change.Path == "replicated.replicas"
+            ? change with
+            {
+                Before = ScalingFlags.FindRange(before.Spec) ?? change.Before,
+                After = ScalingFlags.FindRange(after.Spec) ?? change.After,
+            }
+            : change;
 
-    private static string Format(string name, SpecChange change) => change switch
-    {
-        { Before: null } => $"{name}: added {change.After}",
-        { After: null } => $"{name}: removed {change.Before}",
-        _ => $"{name}: {change.Before} -> {change.After}",
-    };
+    private static string Format(string name, SpecChange change) =>
+        change switch
+        {
+            { Before: null } => $"{name}: added {change.After}",
+            { After: null } => $"{name}: removed {change.Before}",
+            _ => $"{name}: {change.Before} -> {change.After}",
+        };
 }

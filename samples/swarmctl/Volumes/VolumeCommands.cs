@@ -12,8 +12,8 @@ internal static class VolumeCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup(
-        "volume", "Cluster volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup("volume", "Cluster volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
 
     private static Command Create(Cli cli)
     {
@@ -29,11 +29,14 @@ internal static class VolumeCommands
     {
         Argument<string[]> ids = ObjectArguments.Ids("volume");
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Inspect volumes", [ids, .. format.Symbols], run => format.PrintEachAsync(
-            run,
-            ids,
-            id => run.Client.Volumes.ResolveAsync(id, run.Cancellation),
-            async volume => VolumeFields.Of(volume, await run.ReadNamesAsync()).WriteTo(run.Output)));
+        return cli.CreateCommand("inspect", "Inspect volumes", [ids, .. format.Symbols], run =>
+            format.PrintEachAsync(
+                run,
+                ids,
+                id => run.Client.Volumes.ResolveAsync(id, run.Cancellation),
+                async volume => VolumeFields.Of(volume, await run.ReadNamesAsync()).WriteTo(run.Output)
+            )
+        );
     }
 
     private static Command List(Cli cli)
@@ -47,20 +50,25 @@ internal static class VolumeCommands
         {
             IReadOnlyList<Volume> all = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
             Volume[] volumes = Names.Sort(
-                all.Where(v => filter.Matches(
-                    run,
-                    v,
-                    (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
-                ObjectNaming.GetName);
-            run.PrintList(flags, volumes, static v => v.Id, () => TextTable.Of(
+                all.Where(v => filter.Matches(run, v, (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
+                ObjectNaming.GetName
+            );
+            run.PrintList(
+                flags,
                 volumes,
-                ("ID", static v => v.Id),
-                ("Name", ObjectNaming.GetName),
-                ("Group", static v => v.Spec?.Group ?? ""),
-                ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
-                ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
-                ("Status", VolumeFields.StatusOf),
-                ("Nodes", static v => v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture))));
+                static v => v.Id,
+                () =>
+                    TextTable.Of(
+                        volumes,
+                        ("ID", static v => v.Id),
+                        ("Name", ObjectNaming.GetName),
+                        ("Group", static v => v.Spec?.Group ?? ""),
+                        ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
+                        ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
+                        ("Status", VolumeFields.StatusOf),
+                        ("Nodes", static v => v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture))
+                    )
+            );
         });
     }
 
@@ -75,7 +83,8 @@ internal static class VolumeCommands
             if (!run.Get(named))
             {
                 await run.Cli.Error.WriteLineAsync(
-                    "Nothing was removed, because each cluster volume has a name. To remove the volumes that no service uses, add --all.");
+                    "Nothing was removed, because each cluster volume has a name. To remove the volumes that no service uses, add --all."
+                );
                 return;
             }
 
@@ -86,18 +95,18 @@ internal static class VolumeCommands
 
             IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
             HashSet<string> sources = GetSources(await run.Client.Services.ListAsync(cancellationToken: run.Cancellation));
-            await PruneFlags.RemoveAsync(
-                run,
-                volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v)),
-                id => run.Client.Volumes.RemoveAsync(id, cancellationToken: run.Cancellation));
+            await PruneFlags.RemoveAsync(run, volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v)), id =>
+                run.Client.Volumes.RemoveAsync(id, cancellationToken: run.Cancellation)
+            );
         });
     }
 
     // The managers only know the volumes of running tasks. A service with 0 replicas needs its volumes, too, and so does a rollback.
-    private static HashSet<string> GetSources(IEnumerable<Service> services) => services
-        .SelectMany(static s => TaskVolumes.GetRequests(s.Spec?.Task).Concat(TaskVolumes.GetRequests(s.PreviousSpec?.Task)))
-        .Select(static r => r.Source)
-        .ToHashSet(StringComparer.OrdinalIgnoreCase);
+    private static HashSet<string> GetSources(IEnumerable<Service> services) =>
+        services
+            .SelectMany(static s => TaskVolumes.GetRequests(s.Spec?.Task).Concat(TaskVolumes.GetRequests(s.PreviousSpec?.Task)))
+            .Select(static r => r.Source)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
 
     private static bool IsUsed(Volume volume, HashSet<string> sources) =>
         volume.PublishStatus.Count > 0
@@ -113,11 +122,11 @@ internal static class VolumeCommands
             Description = "Remove the volume only from the cluster, also if tasks use it. The storage plugin keeps the data",
         };
         return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
-        {
-            Volume volume = await run.Client.Volumes.ResolveAsync(id, run.Cancellation);
-            await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
-            run.Output.WriteLine(id);
-        }));
+            {
+                Volume volume = await run.Client.Volumes.ResolveAsync(id, run.Cancellation);
+                await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
+                run.Output.WriteLine(id);
+            }));
     }
 
     private static Command Update(Cli cli)
@@ -129,7 +138,10 @@ internal static class VolumeCommands
             Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
             Volume volume = await run.Client.Volumes.ResolveAsync(run.Get(id), run.Cancellation);
             await run.Client.Volumes.UpdateAsync(
-                volume.Id, spec => spec.Availability = run.Result.GetWord<Api.VolumeSpec.Types.VolumeAvailability>(availability)!.Value, run.Cancellation);
+                volume.Id,
+                spec => spec.Availability = run.Result.GetWord<Api.VolumeSpec.Types.VolumeAvailability>(availability)!.Value,
+                run.Cancellation
+            );
             run.Output.WriteLine(run.Get(id));
         });
     }

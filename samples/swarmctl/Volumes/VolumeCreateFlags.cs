@@ -14,31 +14,53 @@ internal sealed class VolumeCreateFlags
 {
     private readonly Argument<string> _name = new("name") { Description = "Name of the new volume" };
 
-    private readonly Option<string?> _driver = Flag.Text("--driver", "Name of the storage plugin (swarmd --volume-plugin)", "driver").WithAlias("-d");
+    private readonly Option<string?> _driver = Flag.Text("--driver", "Name of the storage plugin (swarmd --volume-plugin)", "driver")
+        .WithAlias("-d");
 
     private readonly Option<string[]> _options = Flag.Pairs("--opt", "Options of the storage plugin").WithAlias("-o");
 
-    private readonly Option<string?> _type = Flag.OneOf("--type", "File system or block device: mount (default) or block", "mount", "block");
+    private readonly Option<string?> _type = Flag.OneOf(
+        "--type",
+        "File system or block device: mount (default) or block",
+        "mount",
+        "block"
+    );
 
     private readonly Option<string?> _scope = Flag.OneOf(
-        "--scope", "Nodes that use it at the same time: single (default) or multi", "single", "multi");
+        "--scope",
+        "Nodes that use it at the same time: single (default) or multi",
+        "single",
+        "multi"
+    );
 
     private readonly Option<string?> _sharing = Flag.OneOf(
-        "--sharing", "Tasks that use it at the same time: none (only one, default), readonly, onewriter or all",
-        "none", "readonly", "onewriter", "all");
+        "--sharing",
+        "Tasks that use it at the same time: none (only one, default), readonly, onewriter or all",
+        "none",
+        "readonly",
+        "onewriter",
+        "all"
+    );
 
     private readonly Option<string?> _group = Flag.Text(
-        "--group", "Group of the volume. Services use any volume of a group with group:NAME", "group");
+        "--group",
+        "Group of the volume. Services use any volume of a group with group:NAME",
+        "group"
+    );
 
     private readonly Option<long?> _required = Flag.Value("--required-bytes", "Minimum size, such as 10g", "bytes", SpecText.ParseBytes);
 
     private readonly Option<long?> _limit = Flag.Value("--limit-bytes", "Maximum size (default: no limit)", "bytes", SpecText.ParseBytes);
 
     private readonly Option<Topology[]> _topologyRequired = Topologies(
-        "--topology-required", "Where the volume must be available, such as zone=a");
+        "--topology-required",
+        "Where the volume must be available, such as zone=a"
+    );
 
     private readonly Option<Topology[]> _topologyPreferred = Topologies(
-        "--topology-preferred", "Where the volume should be available, best first");
+        "--topology-preferred",
+        "Where the volume should be available, best first"
+    );
 
     private readonly Option<string[]> _secrets = Flag.Pairs("--secret", "Secrets for the storage plugin: KEY=SECRET");
 
@@ -47,15 +69,27 @@ internal sealed class VolumeCreateFlags
     private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the volume");
 
     /// <summary>Creates the flag --availability, which 'volume update' has, too.</summary>
-    public static Option<string?> CreateAvailability() => Flag.OneOf(
-        "--availability", "active, pause (no new tasks) or drain (also stop the current tasks)", "active", "pause", "drain");
+    public static Option<string?> CreateAvailability() =>
+        Flag.OneOf("--availability", "active, pause (no new tasks) or drain (also stop the current tasks)", "active", "pause", "drain");
 
     /// <summary>Gets the argument and all flags.</summary>
     public IEnumerable<Symbol> All =>
-    [
-        _name, _driver, _options, _type, _scope, _sharing, _group, _required, _limit, _topologyRequired, _topologyPreferred, _secrets,
-        _availability, _labels,
-    ];
+        [
+            _name,
+            _driver,
+            _options,
+            _type,
+            _scope,
+            _sharing,
+            _group,
+            _required,
+            _limit,
+            _topologyRequired,
+            _topologyPreferred,
+            _secrets,
+            _availability,
+            _labels,
+        ];
 
     /// <summary>Converts the flags to a spec.</summary>
     /// <param name="run">The run of the command. It replaces the names of secrets by their ids.</param>
@@ -79,7 +113,8 @@ internal sealed class VolumeCreateFlags
             spec.CapacityRange = new CapacityRange { RequiredBytes = run.Get(_required) ?? 0, LimitBytes = run.Get(_limit) ?? 0 };
         }
 
-        Topology[] required = run.Get(_topologyRequired) ?? [], preferred = run.Get(_topologyPreferred) ?? [];
+        Topology[] required = run.Get(_topologyRequired) ?? [],
+            preferred = run.Get(_topologyPreferred) ?? [];
         if (required.Length + preferred.Length > 0)
         {
             spec.AccessibilityRequirements = new TopologyRequirement { Requisite = { required }, Preferred = { preferred } };
@@ -94,12 +129,13 @@ internal sealed class VolumeCreateFlags
         return spec;
     }
 
-    private static Option<Topology[]> Topologies(string name, string description) => Flag.Many<Topology>(name, description, "topology", static text =>
-    {
-        var topology = new Topology();
-        SpecFlags.ReplacePairs(topology.Segments, text.Split(','));
-        return [topology];
-    });
+    private static Option<Topology[]> Topologies(string name, string description) =>
+        Flag.Many<Topology>(name, description, "topology", static text =>
+        {
+            var topology = new Topology();
+            SpecFlags.ReplacePairs(topology.Segments, text.Split(','));
+            return [topology];
+        });
 
     private VolumeAccessMode ToAccessMode(ParseResult result)
     {

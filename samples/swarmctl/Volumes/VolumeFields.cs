@@ -48,5 +48,8 @@ internal static class VolumeFields
     /// <param name="volume">The volume.</param>
     /// <returns>The word.</returns>
     public static string StatusOf(Volume volume) =>
-        volume.PendingDelete ? "DELETING" : !volume.IsCreated() ? "CREATING" : volume.PublishStatus.Count > 0 ? "IN USE" : "CREATED";
+        volume.PendingDelete ? "DELETING"
+        : !volume.IsCreated() ? "CREATING"
+        : volume.PublishStatus.Count > 0 ? "IN USE"
+        : "CREATED";
 }

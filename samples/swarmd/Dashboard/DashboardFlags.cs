@@ -15,7 +15,8 @@ internal static class DashboardFlags
 
     private static readonly Option<string?> Address = new("--dashboard")
     {
-        Description = $"Serve a page that shows and controls the cluster, at IP:PORT. Without a value: {DefaultAddress}. "
+        Description =
+            $"Serve a page that shows and controls the cluster, at IP:PORT. Without a value: {DefaultAddress}. "
             + "To open it, run 'swarmctl dashboard login' on this machine",
         HelpName = "address",
         Arity = ArgumentArity.ZeroOrOne,
@@ -23,13 +24,15 @@ internal static class DashboardFlags
 
     private static readonly Option<string> Certificates = new("--dashboard-certs")
     {
-        Description = "Directory with cert.pem and key.pem, to serve the dashboard with HTTPS. cert.pem can contain intermediate certificates",
+        Description =
+            "Directory with cert.pem and key.pem, to serve the dashboard with HTTPS. cert.pem can contain intermediate certificates",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> Url = new("--dashboard-url")
     {
-        Description = "Address of the dashboard for browsers, if it is behind a proxy or in a container. Default: the address of --dashboard",
+        Description =
+            "Address of the dashboard for browsers, if it is behind a proxy or in a container. Default: the address of --dashboard",
         DefaultValueFactory = static _ => "",
     };
 
@@ -62,11 +65,13 @@ internal static class DashboardFlags
             certificates.Length > 0 || parsed.GetValue(Insecure) || IPAddress.IsLoopback(address!.Address),
             $"--dashboard {text} accepts other machines, so it needs --dashboard-certs DIR for HTTPS. "
                 + "If a proxy adds HTTPS, add --insecure-dashboard and --dashboard-url https://HOST/. "
-                + "If you trust the network, add only --insecure-dashboard.");
+                + "If you trust the network, add only --insecure-dashboard."
+        );
         return new DashboardSettings(
             address!,
             certificates.Length > 0 ? Load(certificates) : null,
-            CreateUrl(parsed.GetValue(Url)!, address!, isSecure: certificates.Length > 0));
+            CreateUrl(parsed.GetValue(Url)!, address!, isSecure: certificates.Length > 0)
+        );
     }
 
     private static Uri CreateUrl(string given, IPEndPoint address, bool isSecure)
@@ -76,7 +81,9 @@ internal static class DashboardFlags
             return Uri.TryCreate(given, UriKind.Absolute, out Uri? url) && url.Scheme is "http" or "https"
                 ? url
                 : throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"--dashboard-url '{given}' must be an address for browsers, for example https://swarm.example/");
+                    SwarmErrorCode.InvalidArgument,
+                    $"--dashboard-url '{given}' must be an address for browsers, for example https://swarm.example/"
+                );
         }
 
         // Browsers cannot connect to "all addresses".
@@ -99,7 +106,8 @@ internal static class DashboardFlags
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"--dashboard-certs '{directory}' must contain the files cert.pem and key.pem: {e.Message.TrimEnd('.')}",
-                e);
+                e
+            );
         }
     }
 

@@ -34,7 +34,11 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         // Its only warning is about the keys in memory.
         services.AddLogging(static log => log.AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error));
         services.AddHostedService(s => new DashboardListener(
-            settings, links, s.GetRequiredService<SwarmNode>().Client, s.GetRequiredService<ILoggerFactory>()));
+            settings,
+            links,
+            s.GetRequiredService<SwarmNode>().Client,
+            s.GetRequiredService<ILoggerFactory>()
+        ));
     }
 
     protected override WebApplication App { get; }
@@ -54,8 +58,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         }
     }
 
-    private static WebApplication Build(
-        DashboardSettings settings, SwarmDashboardLinks links, SwarmClient client, ILoggerFactory loggers)
+    private static WebApplication Build(DashboardSettings settings, SwarmDashboardLinks links, SwarmClient client, ILoggerFactory loggers)
     {
         WebApplicationBuilder builder = CreateBuilder();
         builder.Services.AddSingleton(loggers);
@@ -66,16 +69,19 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         // The keys of the sessions stay in memory. After a restart, users need a new link.
         builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider();
         builder.Services.Configure<KeyManagementOptions>(static keys => keys.XmlRepository = new KeysInMemory());
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
-        {
-            kestrel.Listen(settings.Address, listen =>
+        builder
+            .WebHost.UseKestrelCore()
+            .UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel =>
             {
-                if (settings.Certificates is { } certificates)
+                kestrel.Listen(settings.Address, listen =>
                 {
-                    listen.UseHttps(https => (https.ServerCertificate, https.ServerCertificateChain) = (certificates[0], certificates));
-                }
+                    if (settings.Certificates is { } certificates)
+                    {
+                        listen.UseHttps(https => (https.ServerCertificate, https.ServerCertificateChain) = (certificates[0], certificates));
+                    }
+                });
             });
-        });
         WebApplication app = builder.Build();
         app.UseAuthentication();
         app.UseAuthorization();

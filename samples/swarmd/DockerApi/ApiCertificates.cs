@@ -39,7 +39,8 @@ internal sealed class ApiCertificates
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"--docker-api-certs '{directory}' must contain the files ca.pem, cert.pem and key.pem: {e.Message.TrimEnd('.')}",
-                e);
+                e
+            );
         }
     }
 

@@ -24,15 +24,16 @@ internal static class DockerApiFlags
 
     private static readonly Option<string> Group = new("--docker-api-group")
     {
-        Description = "Group of users that can connect to the unix sockets of --docker-api. Each of them can run any program as root. "
+        Description =
+            "Group of users that can connect to the unix sockets of --docker-api. Each of them can run any program as root. "
             + "Default: only the owner",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> Certificates = new("--docker-api-certs")
     {
-        Description = "Directory with ca.pem, cert.pem and key.pem for tcp:// addresses of --docker-api. "
-            + "Clients need a certificate of ca.pem",
+        Description =
+            "Directory with ca.pem, cert.pem and key.pem for tcp:// addresses of --docker-api. " + "Clients need a certificate of ca.pem",
         DefaultValueFactory = static _ => "",
     };
 
@@ -80,7 +81,8 @@ internal static class DockerApiFlags
         Require(
             certificates.Length > 0 || parsed.GetValue(Insecure) || Array.TrueForAll(endPoints, static e => e is UnixDomainSocketEndPoint),
             "--docker-api with a tcp:// address needs --docker-api-certs DIR, because each client can run any program as root. "
-                + "To allow everyone who can connect, add --insecure-docker-api.");
+                + "To allow everyone who can connect, add --insecure-docker-api."
+        );
         return new DockerApiSettings(endPoints, isIdle)
         {
             Group = parsed.GetValue(Group)!,
@@ -94,9 +96,8 @@ internal static class DockerApiFlags
     /// <param name="configured">The address of the engine from the command line. Null if there is none.</param>
     /// <returns>The address, which is never an address of the API. Null for the default of the executor.</returns>
     /// <exception cref="SwarmException">The API and the engine have the same address.</exception>
-    public static Uri? FindEngine(ParseResult parsed, Uri? configured) => parsed.GetValue(Addresses) is { Length: > 0 } addresses
-        ? FindEngine([.. addresses.Select(ParseAddress)], configured)
-        : configured;
+    public static Uri? FindEngine(ParseResult parsed, Uri? configured) =>
+        parsed.GetValue(Addresses) is { Length: > 0 } addresses ? FindEngine([.. addresses.Select(ParseAddress)], configured) : configured;
 
     // Users set DOCKER_HOST to the address of this API, so that the docker command uses it. Then it is not the address of the engine.
     private static Uri? FindEngine(EndPoint[] own, Uri? configured)
@@ -109,7 +110,8 @@ internal static class DockerApiFlags
 
         Require(
             engine is null || !own.Any(e => IsSame(e, engine)),
-            $"{engine} is the address of --docker-api and of the Docker Engine. Set the address of the engine with --engine-addr.");
+            $"{engine} is the address of --docker-api and of the Docker Engine. Set the address of the engine with --engine-addr."
+        );
         return engine;
     }
 
@@ -120,17 +122,21 @@ internal static class DockerApiFlags
             return RpcAddress.ParseSocket(text[UnixScheme.Length..]);
         }
 
-        return text.StartsWith(TcpScheme, StringComparison.Ordinal)
-            && IPEndPoint.TryParse(text[TcpScheme.Length..], out IPEndPoint? address) && address.Port != 0
+        return
+            text.StartsWith(TcpScheme, StringComparison.Ordinal)
+            && IPEndPoint.TryParse(text[TcpScheme.Length..], out IPEndPoint? address)
+            && address.Port != 0
             ? address
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"--docker-api '{text}' must be unix:///PATH or tcp://IP:PORT, for example unix:///run/swarm/docker.sock");
+                $"--docker-api '{text}' must be unix:///PATH or tcp://IP:PORT, for example unix:///run/swarm/docker.sock"
+            );
     }
 
-    private static bool IsSame(EndPoint own, Uri engine) => own is UnixDomainSocketEndPoint
-        ? engine.Scheme == "unix" && own.ToString() == engine.LocalPath
-        : engine.Scheme is "tcp" or "http" && IPEndPoint.TryParse(engine.Authority, out IPEndPoint? address) && address.Equals(own);
+    private static bool IsSame(EndPoint own, Uri engine) =>
+        own is UnixDomainSocketEndPoint
+            ? engine.Scheme == "unix" && own.ToString() == engine.LocalPath
+            : engine.Scheme is "tcp" or "http" && IPEndPoint.TryParse(engine.Authority, out IPEndPoint? address) && address.Equals(own);
 
     private static void Require(bool holds, string message)
     {

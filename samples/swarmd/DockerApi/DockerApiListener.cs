@@ -26,7 +26,11 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
     /// <param name="addServices">Adds the services of the API.</param>
     /// <param name="map">Adds the endpoints of the API.</param>
     public DockerApiListener(
-        DockerApiSettings settings, ILoggerFactory loggers, Action<IServiceCollection> addServices, Action<WebApplication> map)
+        DockerApiSettings settings,
+        ILoggerFactory loggers,
+        Action<IServiceCollection> addServices,
+        Action<WebApplication> map
+    )
     {
         (_settings, _logger) = (settings, loggers.CreateLogger<DockerApiListener>());
         App = Build(settings, loggers, addServices, _started.Task);
@@ -55,34 +59,43 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
     public ValueTask DisposeAsync() => App.DisposeAsync();
 
     private static WebApplication Build(
-        DockerApiSettings settings, ILoggerFactory loggers, Action<IServiceCollection> addServices, Task started)
+        DockerApiSettings settings,
+        ILoggerFactory loggers,
+        Action<IServiceCollection> addServices,
+        Task started
+    )
     {
         WebApplicationBuilder builder = CreateBuilder();
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRouting();
         builder.Services.Configure<DockerEngineApiOptions>(api => (api.Engine, api.SocketGroup) = (settings.Engine, settings.Group));
         addServices(builder.Services);
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
-        {
-            foreach (EndPoint address in settings.Addresses)
+        builder
+            .WebHost.UseKestrelCore()
+            .UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel =>
             {
-                kestrel.Listen(address, listen => Secure(listen, settings.Certificates));
-            }
-        });
+                foreach (EndPoint address in settings.Addresses)
+                {
+                    kestrel.Listen(address, listen => Secure(listen, settings.Certificates));
+                }
+            });
         WebApplication app = builder.Build();
-        app.Use(async (context, next) =>
-        {
-            try
+        app.Use(
+            async (context, next) =>
             {
-                await started.WaitAsync(StartTimeout, context.RequestAborted);
-            }
-            catch (TimeoutException)
-            {
-                // The node still starts. Requests that do not need the cluster work.
-            }
+                try
+                {
+                    await started.WaitAsync(StartTimeout, context.RequestAborted);
+                }
+                catch (TimeoutException)
+                {
+                    // The node still starts. Requests that do not need the cluster work.
+                }
 
-            await next(context);
-        });
+                await next(context);
+            }
+        );
         return app;
     }
 

@@ -16,9 +16,8 @@ internal sealed record DockerApiSettings(IReadOnlyList<EndPoint> Addresses, bool
     public ApiCertificates? Certificates { get; init; }
 
     /// <summary>Gets the path of the first unix socket. Null if there is none.</summary>
-    public string? Socket => Addresses.OfType<UnixDomainSocketEndPoint>().FirstOrDefault() is { } socket
-        ? Path.GetFullPath(socket.ToString())
-        : null;
+    public string? Socket =>
+        Addresses.OfType<UnixDomainSocketEndPoint>().FirstOrDefault() is { } socket ? Path.GetFullPath(socket.ToString()) : null;
 
     /// <summary>Gets the address of the node's Docker Engine. Null if there is none.</summary>
     public Uri? Engine { get; init; }

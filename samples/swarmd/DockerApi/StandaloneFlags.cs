@@ -48,16 +48,21 @@ internal static class StandaloneFlags
             return alone is null ? null : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{alone.Name} needs --standalone.");
         }
 
-        Uri[] engines = [.. (parsed.GetValue(Engines) ?? [])
-            .SelectMany(static value => value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-            .Select(ParseEngine)];
+        Uri[] engines =
+        [
+            .. (parsed.GetValue(Engines) ?? [])
+                .SelectMany(static value => value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+                .Select(ParseEngine),
+        ];
         PlacementStrategy strategy = parsed.GetValue(Strategy) switch
         {
             "" or "spread" => PlacementStrategy.Spread,
             "binpack" => PlacementStrategy.BinPack,
             "random" => PlacementStrategy.Random,
             var other => throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"unknown strategy '{other}'. Use spread, binpack or random."),
+                SwarmErrorCode.InvalidArgument,
+                $"unknown strategy '{other}'. Use spread, binpack or random."
+            ),
         };
         string certificates = parsed.GetValue(Certificates)!;
         return options =>
@@ -70,7 +75,10 @@ internal static class StandaloneFlags
 
     private static Uri ParseEngine(string text)
     {
-        string address = text.StartsWith('/') ? $"unix://{text}" : text.Contains("://", StringComparison.Ordinal) ? text : $"tcp://{text}";
+        string address =
+            text.StartsWith('/') ? $"unix://{text}"
+            : text.Contains("://", StringComparison.Ordinal) ? text
+            : $"tcp://{text}";
         return Uri.TryCreate(address, UriKind.Absolute, out Uri? engine)
             ? engine
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"-H '{text}' must be tcp://HOST:PORT or unix:///PATH");

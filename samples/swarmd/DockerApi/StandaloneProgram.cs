@@ -12,14 +12,19 @@ internal static class StandaloneProgram
     /// <param name="level">The level of the log.</param>
     /// <param name="stop">Stops the program.</param>
     public static async Task RunAsync(
-        DockerApiSettings settings, Action<StandaloneSwarmOptions> configure, LogLevel level, CancellationToken stop)
+        DockerApiSettings settings,
+        Action<StandaloneSwarmOptions> configure,
+        LogLevel level,
+        CancellationToken stop
+    )
     {
         HostApplicationBuilder host = ProgramHost.Create(level);
         host.Services.AddHostedService(s => new DockerApiListener(
             settings,
             s.GetRequiredService<ILoggerFactory>(),
             services => services.AddStandaloneSwarm(configure),
-            static app => app.MapStandaloneSwarm()));
+            static app => app.MapStandaloneSwarm()
+        ));
         using IHost built = host.Build();
         await built.StartAsync(stop);
         await built.WaitForShutdownAsync(stop);

@@ -23,7 +23,9 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
     {
         _connection = connection;
         using AsyncServerStreamingCall<SubscriptionMessage> call = connection.LogBroker.ListenSubscriptions(
-            new ListenSubscriptionsRequest(), cancellationToken: connection.Closed);
+            new ListenSubscriptionsRequest(),
+            cancellationToken: connection.Closed
+        );
         while (await call.ResponseStream.MoveNext(connection.Closed))
         {
             Execute(machine.Subscribed(call.ResponseStream.Current, tasks.Assigned));
@@ -162,12 +164,20 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         publication.Resume();
     }
 
-    [LoggerMessage(EventId = 102, EventName = "OutputNotRead", Level = LogLevel.Warning,
-        Message = "Cannot read the output of task {TaskId}: {Reason}")]
+    [LoggerMessage(
+        EventId = 102,
+        EventName = "OutputNotRead",
+        Level = LogLevel.Warning,
+        Message = "Cannot read the output of task {TaskId}: {Reason}"
+    )]
     private static partial void LogReadFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 103, EventName = "SubscriptionEnded", Level = LogLevel.Information,
-        Message = "Log subscription {SubscriptionId} ended early: {Reason}")]
+    [LoggerMessage(
+        EventId = 103,
+        EventName = "SubscriptionEnded",
+        Level = LogLevel.Information,
+        Message = "Log subscription {SubscriptionId} ended early: {Reason}"
+    )]
     private static partial void LogSendFailed(ILogger logger, string subscriptionId, string reason);
 
     // The stream of one subscription, and the readers that wait for space in its buffer.
@@ -187,8 +197,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
 
         internal CancellationToken End { get; }
 
-        internal Task WaitForSpaceAsync() =>
-            (_space ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        internal Task WaitForSpaceAsync() => (_space ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
         internal void Resume()
         {

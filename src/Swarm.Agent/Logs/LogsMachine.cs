@@ -118,7 +118,12 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         isFull = false;
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
         {
-            var context = new LogContext { ServiceId = task.ServiceId, NodeId = options.NodeId, TaskId = task.Id };
+            var context = new LogContext
+            {
+                ServiceId = task.ServiceId,
+                NodeId = options.NodeId,
+                TaskId = task.Id,
+            };
             var at = Timestamp.FromDateTimeOffset(line.Timestamp);
             ReadOnlyMemory<byte> rest = line.Data;
             do
@@ -132,17 +137,18 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
                     data[length] = (byte)'\n';
                 }
 
-                subscription.Lines.Enqueue(new LogMessage
-                {
-                    Context = context,
-                    Timestamp = at,
-                    Stream = line.Stream,
-                    Data = UnsafeByteOperations.UnsafeWrap(data),
-                    Attrs = { line.Details ?? [] },
-                });
+                subscription.Lines.Enqueue(
+                    new LogMessage
+                    {
+                        Context = context,
+                        Timestamp = at,
+                        Stream = line.Stream,
+                        Data = UnsafeByteOperations.UnsafeWrap(data),
+                        Attrs = { line.Details ?? [] },
+                    }
+                );
                 rest = rest[length..];
-            }
-            while (!rest.IsEmpty);
+            } while (!rest.IsEmpty);
             SendNext(subscription);
             isFull = subscription.IsFull = subscription.Lines.Count >= options.MaxBufferedLogLines;
         }
@@ -283,9 +289,9 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
         internal bool Matches(ClusterTask task) =>
             message.Selector is { } selector
-            && (selector.TaskIds.Contains(task.Id)
-                || selector.ServiceIds.Contains(task.ServiceId)
-                || selector.NodeIds.Contains(task.NodeId));
+            && (
+                selector.TaskIds.Contains(task.Id) || selector.ServiceIds.Contains(task.ServiceId) || selector.NodeIds.Contains(task.NodeId)
+            );
     }
 }
 

@@ -54,7 +54,11 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
     /// <param name="closed">Cancelled when the session ends.</param>
     /// <returns>Completes when <paramref name="closed"/> is cancelled, or if the manager does not support this stream.</returns>
     public async Task RunAsync(
-        CallInvoker manager, string sessionId, Func<NetworkChanges, CancellationToken, Task> apply, CancellationToken closed)
+        CallInvoker manager,
+        string sessionId,
+        Func<NetworkChanges, CancellationToken, Task> apply,
+        CancellationToken closed
+    )
     {
         ArgumentNullException.ThrowIfNull(manager);
         ArgumentNullException.ThrowIfNull(sessionId);
@@ -87,10 +91,20 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
     }
 
     private async Task ReadStreamAsync(
-        Networks.NetworksClient client, string sessionId, Func<NetworkChanges, CancellationToken, Task> apply, CancellationToken closed)
+        Networks.NetworksClient client,
+        string sessionId,
+        Func<NetworkChanges, CancellationToken, Task> apply,
+        CancellationToken closed
+    )
     {
         using AsyncDuplexStreamingCall<FollowNetworksRequest, NetworkChanges> call = client.Follow(cancellationToken: closed);
-        var requests = new Requests(call.RequestStream, sessionId, GetStoppingTasks, () => LimitedWait.DelayAsync(ReportInterval, time, closed), closed);
+        var requests = new Requests(
+            call.RequestStream,
+            sessionId,
+            GetStoppingTasks,
+            () => LimitedWait.DelayAsync(ReportInterval, time, closed),
+            closed
+        );
         Volatile.Write(ref _requests, requests);
         try
         {
@@ -108,18 +122,30 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         }
     }
 
-    [LoggerMessage(EventId = 990, EventName = "NetworksInterrupted", Level = LogLevel.Information,
-        Message = "The stream with the content of the networks ended. The node opens it again: {Reason}")]
+    [LoggerMessage(
+        EventId = 990,
+        EventName = "NetworksInterrupted",
+        Level = LogLevel.Information,
+        Message = "The stream with the content of the networks ended. The node opens it again: {Reason}"
+    )]
     private static partial void LogInterrupted(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 991, EventName = "NetworksNotSupported", Level = LogLevel.Information,
-        Message = "The manager does not send the content of networks. Names and published ports stay as they are.")]
+    [LoggerMessage(
+        EventId = 991,
+        EventName = "NetworksNotSupported",
+        Level = LogLevel.Information,
+        Message = "The manager does not send the content of networks. Names and published ports stay as they are."
+    )]
     private static partial void LogNotSupported(ILogger logger);
 
     /// <summary>The requests of one stream, which accepts only one request at a time. Thread-safe.</summary>
     private sealed class Requests(
-        IClientStreamWriter<FollowNetworksRequest> stream, string sessionId, Func<IEnumerable<string>> getStoppingTasks, Func<Task> pause,
-        CancellationToken closed)
+        IClientStreamWriter<FollowNetworksRequest> stream,
+        string sessionId,
+        Func<IEnumerable<string>> getStoppingTasks,
+        Func<Task> pause,
+        CancellationToken closed
+    )
     {
         private readonly Lock _gate = new();
         private Task _last = Task.CompletedTask;

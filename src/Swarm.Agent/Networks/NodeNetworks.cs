@@ -54,7 +54,8 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
                 Time = clock,
             },
             options.Owner,
-            options.Uplinks);
+            options.Uplinks
+        );
         if (_support.Networking is not null)
         {
             NetworksLog.Ready(_logger, _support.Networking.Balancer.ToString());
@@ -97,8 +98,9 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     public void WatchClients(Action onClientWaiting) => _machine?.Traffic.WatchClients(onClientWaiting);
 
     public async Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
-        IReadOnlyList<ScaledService> services, CancellationToken cancellationToken) =>
-        _machine is null ? [] : await _machine.Traffic.MeasureAsync(services, cancellationToken);
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    ) => _machine is null ? [] : await _machine.Traffic.MeasureAsync(services, cancellationToken);
 
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
@@ -150,8 +152,10 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     public async Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) ? await GetMachine(task).Tasks.CreateNamespaceAsync(task, cancellationToken) : null;
 
-    public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-        HasNetworks(task) ? await GetMachine(task).Containers.GetNetworksAsync(task, cancellationToken) : [];
+    public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => HasNetworks(task) ? await GetMachine(task).Containers.GetNetworksAsync(task, cancellationToken) : [];
 
     public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) && _machine is not null ? _machine.Tasks.DrainAsync(task.Id, cancellationToken) : Task.CompletedTask;

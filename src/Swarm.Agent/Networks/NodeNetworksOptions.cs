@@ -81,30 +81,44 @@ public sealed class NodeNetworksOptions
     {
         Require(StateDirectory.Length > 0, nameof(StateDirectory), "must be set");
         Require(
-            Owner.Length is > 0 and <= 8 && char.IsAsciiLetterLower(Owner[0])
+            Owner.Length is > 0 and <= 8
+                && char.IsAsciiLetterLower(Owner[0])
                 && Owner.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c)),
             nameof(Owner),
-            $"is '{Owner}', but must have up to 8 lower-case letters and digits, and start with a letter");
+            $"is '{Owner}', but must have up to 8 lower-case letters and digits, and start with a letter"
+        );
         Require(
             Uplinks.BaseAddress.AddressFamily == AddressFamily.InterNetwork && Uplinks.PrefixLength <= 24,
             nameof(Uplinks),
-            "must be an IPv4 network with at least 256 addresses, for example 169.254.192.0/20");
-        Require(DnsServers?.All(static s => s.Port > 0) != false, nameof(DnsServers), "must contain addresses with ports, for example 10.0.0.1:53");
+            "must be an IPv4 network with at least 256 addresses, for example 169.254.192.0/20"
+        );
+        Require(
+            DnsServers?.All(static s => s.Port > 0) != false,
+            nameof(DnsServers),
+            "must contain addresses with ports, for example 10.0.0.1:53"
+        );
         Require(DockerPluginDirectory.Length > 0, nameof(DockerPluginDirectory), "must not be empty");
         Require(DockerPluginSpecDirectory.Length > 0, nameof(DockerPluginSpecDirectory), "must not be empty");
         Require(
-            RepairInterval.TotalMilliseconds >= 100 && RepairInterval.TotalDays <= 1, nameof(RepairInterval), "must be from 100 ms to 1 day");
+            RepairInterval.TotalMilliseconds >= 100 && RepairInterval.TotalDays <= 1,
+            nameof(RepairInterval),
+            "must be from 100 ms to 1 day"
+        );
         Require(MaxNetworkWait > TimeSpan.Zero, nameof(MaxNetworkWait), "must be greater than zero");
         Require(MaxDrainWait >= TimeSpan.Zero, nameof(MaxDrainWait), "must not be negative");
         DockerGossip.Validate();
     }
 
     /// <summary>Gets whether a name has the form of the names that follow from a directory.</summary>
-    internal static bool IsCreatedOwner(string name) => name.Length == 8 && name[0] == 'n' && name.AsSpan(1).IndexOfAnyExcept("0123456789abcdef") < 0;
+    internal static bool IsCreatedOwner(string name) =>
+        name.Length == 8 && name[0] == 'n' && name.AsSpan(1).IndexOfAnyExcept("0123456789abcdef") < 0;
 
     // The same directory gives the same name, so a new start of the program finds the objects of the last one.
     private static string CreateOwner(string directory) =>
-        "n" + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)))))[..7];
+        "n"
+        + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)))))[
+            ..7
+        ];
 
     private static void Require(bool holds, string name, string rule)
     {

@@ -24,20 +24,22 @@ public static class SwarmBuilderNetworksExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(configure);
-        builder.Services.Replace(ServiceDescriptor.Singleton<INodeNetworks>(services =>
-        {
-            var options = new NodeNetworksOptions();
-            configure(options);
-            return new NodeNetworks(options, services.GetService<ILoggerFactory>(), services.GetService<TimeProvider>());
-        }));
+        builder.Services.Replace(
+            ServiceDescriptor.Singleton<INodeNetworks>(services =>
+            {
+                var options = new NodeNetworksOptions();
+                configure(options);
+                return new NodeNetworks(options, services.GetService<ILoggerFactory>(), services.GetService<TimeProvider>());
+            })
+        );
         if (builder.Services.Any(static s => s.ServiceType == typeof(NetworkCheckExecutor)))
         {
             return builder;
         }
 
-        builder.Services.AddSingleton(static services => new NetworkCheckExecutor(
-            services.GetRequiredService<IMailboxFactory>(),
-            () => (services.GetRequiredService<INodeNetworks>() as NodeNetworks)?.GetFailures() ?? []));
+        builder.Services.AddSingleton(static services => new NetworkCheckExecutor(services.GetRequiredService<IMailboxFactory>(), () =>
+            (services.GetRequiredService<INodeNetworks>() as NodeNetworks)?.GetFailures() ?? []
+        ));
         return builder.UseExecutor(static services => services.GetRequiredService<NetworkCheckExecutor>());
     }
 }

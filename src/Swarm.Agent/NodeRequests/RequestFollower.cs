@@ -13,7 +13,14 @@ namespace Swarm.Agent.Requests;
 /// each error. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class RequestFollower(
-    SwarmAgentOptions options, ExecRunner execs, UsageReporter usage, LoadReporter load, ImageRunner images, Mailbox mailbox, ILogger logger)
+    SwarmAgentOptions options,
+    ExecRunner execs,
+    UsageReporter usage,
+    LoadReporter load,
+    ImageRunner images,
+    Mailbox mailbox,
+    ILogger logger
+)
 {
     /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
     internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosed(connection, manager));
@@ -51,7 +58,9 @@ internal sealed partial class RequestFollower(
     private async Task ReadAsync(SessionConnection connection, string manager)
     {
         using AsyncServerStreamingCall<NodeRequest> call = connection.Requests.Follow(
-            new FollowNodeRequestsRequest { HasScaledServices = load.HasServices }, cancellationToken: connection.Closed);
+            new FollowNodeRequestsRequest { HasScaledServices = load.HasServices },
+            cancellationToken: connection.Closed
+        );
         while (await call.ResponseStream.MoveNext(connection.Closed))
         {
             NodeRequest request = call.ResponseStream.Current;
@@ -79,7 +88,11 @@ internal sealed partial class RequestFollower(
         }
     }
 
-    [LoggerMessage(EventId = 140, EventName = "RequestsInterrupted", Level = LogLevel.Information,
-        Message = "The stream with the requests of clients ended. The node opens it again: {Reason}")]
+    [LoggerMessage(
+        EventId = 140,
+        EventName = "RequestsInterrupted",
+        Level = LogLevel.Information,
+        Message = "The stream with the requests of clients ended. The node opens it again: {Reason}"
+    )]
     private static partial void LogInterrupted(ILogger logger, string reason);
 }

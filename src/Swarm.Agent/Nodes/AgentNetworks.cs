@@ -73,10 +73,13 @@ internal sealed partial class AgentNetworks
     internal void KeysChanged(IReadOnlyList<EncryptionKey> keys) =>
         Change("apply the network keys", (networks, token) => networks.SetKeysAsync(keys, token));
 
-    internal void ManagersChanged(IReadOnlyList<WeightedPeer> managers) => Change(
-        "apply the list of managers",
-        (networks, token) => networks.SetManagersAsync(
-            [.. managers.Where(static m => m.Peer is { Addr.Length: > 0 }).Select(static m => m.Peer.Addr)], token));
+    internal void ManagersChanged(IReadOnlyList<WeightedPeer> managers) =>
+        Change("apply the list of managers", (networks, token) =>
+            networks.SetManagersAsync(
+                [.. managers.Where(static m => m.Peer is { Addr.Length: > 0 }).Select(static m => m.Peer.Addr)],
+                token
+            )
+        );
 
     /// <summary>Waits until the networks have processed the changes sent so far.</summary>
     /// <returns>Completes at the latest <see cref="SwarmAgentOptions.RpcTimeout"/> after the last change.</returns>
@@ -95,7 +98,10 @@ internal sealed partial class AgentNetworks
     private async Task<NodeDescription?> ReadDescriptionAsync()
     {
         string problem = await CallAsync(
-            "describe the node", async (networks, token) => _last = await networks.DescribeAsync(token), _timeout);
+            "describe the node",
+            async (networks, token) => _last = await networks.DescribeAsync(token),
+            _timeout
+        );
         Problem = problem.Length == 0 ? "" : $"the networks of the node do not work: {problem}";
         return _last;
     }
@@ -106,7 +112,8 @@ internal sealed partial class AgentNetworks
         await CallAsync(
             "remove connections of old tasks",
             (networks, _) => networks.ReconcileAsync(knownTaskIds, stopping),
-            Timeout.InfiniteTimeSpan);
+            Timeout.InfiniteTimeSpan
+        );
         _reconciling--;
         OnReconciled();
     }
@@ -126,7 +133,10 @@ internal sealed partial class AgentNetworks
         if (!connection.Closed.IsCancellationRequested)
         {
             await CallAsync(
-                "read the content of the networks", (networks, _) => FollowAsync(networks, connection), Timeout.InfiniteTimeSpan);
+                "read the content of the networks",
+                (networks, _) => FollowAsync(networks, connection),
+                Timeout.InfiniteTimeSpan
+            );
         }
     }
 
@@ -146,7 +156,11 @@ internal sealed partial class AgentNetworks
     private Task<string> CallAsync(string what, Func<INodeNetworks, CancellationToken, Task> call, TimeSpan timeout) =>
         _networks?.CallAsync(what, call, timeout) ?? Task.FromResult("");
 
-    [LoggerMessage(EventId = 118, EventName = "NetworksFailed", Level = LogLevel.Warning,
-        Message = "The networks of this node could not {What}: {Reason}")]
+    [LoggerMessage(
+        EventId = 118,
+        EventName = "NetworksFailed",
+        Level = LogLevel.Warning,
+        Message = "The networks of this node could not {What}: {Reason}"
+    )]
     private static partial void LogFailed(ILogger logger, string what, string reason);
 }

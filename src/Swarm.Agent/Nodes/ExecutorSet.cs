@@ -14,7 +14,12 @@ namespace Swarm.Agent.Nodes;
 /// Runs only in the agent's mailbox. The code of each executor runs in another mailbox, because it can block.
 /// </summary>
 internal sealed partial class ExecutorSet(
-    SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, Mailbox mailbox, ExecutorMailboxes executorMailboxes, ILogger logger)
+    SwarmAgentOptions options,
+    IReadOnlyList<IExecutor> executors,
+    Mailbox mailbox,
+    ExecutorMailboxes executorMailboxes,
+    ILogger logger
+)
 {
     // A busy machine can need longer than one description of the node may take. Then the call continues, and the next description uses its
     // result.
@@ -25,7 +30,8 @@ internal sealed partial class ExecutorSet(
         .. executors.Select(executor => new Entry(
             executor.RuntimeName,
             new(executor, executorMailboxes.Next(), mailbox.Time, (what, reason) => LogFailed(logger, executor.RuntimeName, what, reason)),
-            options.RpcTimeout * DescribeTimeouts)),
+            options.RpcTimeout * DescribeTimeouts
+        )),
     ];
 
     private readonly SortedSet<string> _reconciling = new(StringComparer.Ordinal);
@@ -80,9 +86,16 @@ internal sealed partial class ExecutorSet(
             }
         }
 
-        NodeDescription?[] parts = [.. _entries.Select(static entry => entry.Description), await networks, await volumes ?? new NodeDescription()];
+        NodeDescription?[] parts =
+        [
+            .. _entries.Select(static entry => entry.Description),
+            await networks,
+            await volumes ?? new NodeDescription(),
+        ];
         NodeDescription known = NodeDescriptions.Merge([DescribeAgent(), .. parts.OfType<NodeDescription>()]);
-        return !parts.Contains(null) && known.IsComplete() ? known : _stored is null ? null : known.Complete(_stored.Description);
+        return !parts.Contains(null) && known.IsComplete() ? known
+            : _stored is null ? null
+            : known.Complete(_stored.Description);
     }
 
     /// <summary>Stops and removes what unknown tasks left behind. The executors log their errors and try again at the next start.</summary>
@@ -94,8 +107,12 @@ internal sealed partial class ExecutorSet(
     /// Completes when all executors have ended this, or after <see cref="SwarmAgentOptions.RpcTimeout"/>. Then <see cref="IsReady"/> is
     /// false for the executors that are still busy.
     /// </returns>
-    internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) => LimitedWait.ForAllAsync(
-        [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, stopping))], options.RpcTimeout, mailbox.Time);
+    internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) =>
+        LimitedWait.ForAllAsync(
+            [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, stopping))],
+            options.RpcTimeout,
+            mailbox.Time
+        );
 
     /// <summary>Gets whether an executor can get tasks. False while it removes old tasks, because it could also remove new ones.</summary>
     internal bool IsReady(IExecutor executor) => !_reconciling.Contains(executor.RuntimeName);
@@ -167,7 +184,10 @@ internal sealed partial class ExecutorSet(
     {
         _reconciling.Add(entry.Name);
         await entry.Calls.CallAsync(
-            "remove leftovers of old tasks", (executor, _) => executor.ReconcileAsync(knownTaskIds, stopping), Timeout.InfiniteTimeSpan);
+            "remove leftovers of old tasks",
+            (executor, _) => executor.ReconcileAsync(knownTaskIds, stopping),
+            Timeout.InfiniteTimeSpan
+        );
         _reconciling.Remove(entry.Name);
         OnReconciled();
     }
@@ -178,8 +198,12 @@ internal sealed partial class ExecutorSet(
         _configured = LimitedWait.ForAllAsync([.. _entries.Select(static entry => entry.Calls.Changes)], options.RpcTimeout, mailbox.Time);
     }
 
-    [LoggerMessage(EventId = 104, EventName = "ExecutorFailed", Level = LogLevel.Warning,
-        Message = "Executor {Executor} could not {What}: {Reason}")]
+    [LoggerMessage(
+        EventId = 104,
+        EventName = "ExecutorFailed",
+        Level = LogLevel.Warning,
+        Message = "Executor {Executor} could not {What}: {Reason}"
+    )]
     private static partial void LogFailed(ILogger logger, string executor, string what, string reason);
 
     private sealed class Entry(string name, PluginCalls<IExecutor> calls, TimeSpan describeTimeout)
@@ -189,8 +213,14 @@ internal sealed partial class ExecutorSet(
         public PluginCalls<IExecutor> Calls => calls;
 
         /// <summary>Reads <see cref="Description"/>. Its value is the error text, or "" for success.</summary>
-        public LatestValue<string> Describing => field ??= new(async () => await calls.CallAsync(
-            "describe its part of the node", async (executor, token) => Description = await executor.DescribeAsync(token), describeTimeout));
+        public LatestValue<string> Describing =>
+            field ??= new(async () =>
+                await calls.CallAsync(
+                    "describe its part of the node",
+                    async (executor, token) => Description = await executor.DescribeAsync(token),
+                    describeTimeout
+                )
+            );
 
         public NodeDescription? Description { get; private set; }
 

@@ -17,7 +17,8 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
     internal Task Changes { get; private set; } = Task.CompletedTask;
 
     /// <summary>Sends a change after all earlier changes.</summary>
-    internal void Change(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout) => Changes = CallAfterAsync(Changes, what, call, timeout);
+    internal void Change(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout) =>
+        Changes = CallAfterAsync(Changes, what, call, timeout);
 
     /// <summary>Calls the plugin now.</summary>
     /// <returns>The error text, or an empty string for success.</returns>
@@ -31,9 +32,10 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
         }
         catch (Exception e)
         {
-            string reason = e is OperationCanceledException && end.IsCancellationRequested
-                ? $"no response within {timeout.TotalSeconds:0.###} s"
-                : e.Message.ReplaceLineEndings(" ");
+            string reason =
+                e is OperationCanceledException && end.IsCancellationRequested
+                    ? $"no response within {timeout.TotalSeconds:0.###} s"
+                    : e.Message.ReplaceLineEndings(" ");
             logFailure(what, reason);
             return reason;
         }

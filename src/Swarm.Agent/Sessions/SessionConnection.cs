@@ -29,9 +29,11 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
     /// <summary>Cancelled when the session ends.</summary>
     internal CancellationToken Closed => _end.Token;
 
-    internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) => new(epoch, connection, onInput);
+    internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
+        new(epoch, connection, onInput);
 
-    internal void PartEnded(SessionPart part, StatusCode status, string detail) => onInput(new SessionInput.PartEnded(epoch, part, status, detail));
+    internal void PartEnded(SessionPart part, StatusCode status, string detail) =>
+        onInput(new SessionInput.PartEnded(epoch, part, status, detail));
 
     /// <summary>Ends the session, because the manager did not accept the statuses of tasks.</summary>
     internal void ReportFailed(Status status) => PartEnded(SessionPart.Report, status.StatusCode, status.Detail);

@@ -56,7 +56,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     }
 
     /// <summary>The time of the next <see cref="SessionInput.Ticked"/>. Null if no timer is needed.</summary>
-    internal DateTimeOffset? NextDue => Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
+    internal DateTimeOffset? NextDue =>
+        Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 
     internal bool IsOpen => _phase == Phase.Open;
 
@@ -259,8 +260,10 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
 
         // The manager no longer knows this session. With an empty id, the next attempt registers the node again.
-        if ((ended.Status == StatusCode.InvalidArgument && ended.Detail.Contains("session invalid", StringComparison.Ordinal))
-            || (ended.Status == StatusCode.NotFound && ended.Detail.Contains("node not registered", StringComparison.Ordinal)))
+        if (
+            (ended.Status == StatusCode.InvalidArgument && ended.Detail.Contains("session invalid", StringComparison.Ordinal))
+            || (ended.Status == StatusCode.NotFound && ended.Detail.Contains("node not registered", StringComparison.Ordinal))
+        )
         {
             _sessionId = "";
         }
@@ -281,7 +284,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         ClearTimers();
 
         // A manager can accept each session, and end it immediately. An overloaded manager can accept it, and then not respond.
-        _backoff = now - _openSince >= (status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession) ? TimeSpan.Zero : _backoff;
+        _backoff =
+            now - _openSince >= (status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession) ? TimeSpan.Zero : _backoff;
         _openSince = null;
         _backoff = _backoff == TimeSpan.Zero ? options.InitialBackoff : Min(options.InitialBackoff + (2 * _backoff), options.MaxBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
@@ -307,12 +311,13 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     private void ClearTimers() => _retryAt = _responseDeadline = _heartbeatAt = _heartbeatDeadline = _describeAt = null;
 
-    private static string Name(SessionPart part) => part switch
-    {
-        SessionPart.Assignments => "stream of assignments",
-        SessionPart.Subscriptions => "stream of log subscriptions",
-        _ => "session",
-    };
+    private static string Name(SessionPart part) =>
+        part switch
+        {
+            SessionPart.Assignments => "stream of assignments",
+            SessionPart.Subscriptions => "stream of log subscriptions",
+            _ => "session",
+        };
 
     private static DateTimeOffset? Earliest(DateTimeOffset? a, DateTimeOffset? b) => a is null || b < a ? b : a;
 

@@ -28,7 +28,13 @@ internal sealed partial class SessionRunner
     private bool _isDescribing;
 
     internal SessionRunner(
-        SwarmAgentOptions options, SessionMachine machine, IRpcConnector connector, Mailbox mailbox, ISessionEvents events, ILogger logger)
+        SwarmAgentOptions options,
+        SessionMachine machine,
+        IRpcConnector connector,
+        Mailbox mailbox,
+        ISessionEvents events,
+        ILogger logger
+    )
     {
         _options = options;
         _machine = machine;
@@ -58,25 +64,31 @@ internal sealed partial class SessionRunner
     /// </summary>
     /// <param name="grace">The maximum time that the tasks of the node may take to stop.</param>
     /// <returns>Completes when the manager has acknowledged the announcement, or when the call failed.</returns>
-    internal Task AnnounceShutdownAsync(TimeSpan grace) => AnnounceAsync(async (connection, options) =>
-    {
-        Api.Ext.CapabilitiesResponse peer = await connection.Peer.CapabilitiesAsync(new Api.Ext.CapabilitiesRequest(), options);
+    internal Task AnnounceShutdownAsync(TimeSpan grace) =>
+        AnnounceAsync(
+            async (connection, options) =>
+            {
+                Api.Ext.CapabilitiesResponse peer = await connection.Peer.CapabilitiesAsync(new Api.Ext.CapabilitiesRequest(), options);
 
-        // The session can end before this response is processed. Its connection then accepts no more calls.
-        connection.Closed.ThrowIfCancellationRequested();
-        if (peer.Features.Contains(NodeShutdown.Feature))
-        {
-            var request = new Api.Ext.AnnounceRequest { SessionId = connection.SessionId, Grace = Duration.FromTimeSpan(grace) };
-            await connection.Shutdown.AnnounceAsync(request, options);
-        }
-    });
+                // The session can end before this response is processed. Its connection then accepts no more calls.
+                connection.Closed.ThrowIfCancellationRequested();
+                if (peer.Features.Contains(NodeShutdown.Feature))
+                {
+                    var request = new Api.Ext.AnnounceRequest { SessionId = connection.SessionId, Grace = Duration.FromTimeSpan(grace) };
+                    await connection.Shutdown.AnnounceAsync(request, options);
+                }
+            }
+        );
 
     /// <summary>
     /// Announces to the manager that this node stops, and that its tasks continue until it starts again. Otherwise as
     /// <see cref="AnnounceShutdownAsync"/>.
     /// </summary>
-    internal Task AnnounceRestartAsync() => AnnounceAsync(static async (connection, options) =>
-        await connection.Shutdown.AnnounceRestartAsync(new Api.Ext.AnnounceRequest { SessionId = connection.SessionId }, options));
+    internal Task AnnounceRestartAsync() =>
+        AnnounceAsync(
+            static async (connection, options) =>
+                await connection.Shutdown.AnnounceRestartAsync(new Api.Ext.AnnounceRequest { SessionId = connection.SessionId }, options)
+        );
 
     private async Task AnnounceAsync(Func<SessionConnection, CallOptions, Task> announce)
     {
@@ -268,25 +280,41 @@ internal sealed partial class SessionRunner
     {
         DateTime deadline = (_mailbox.Time.GetUtcNow() + _machine.HeartbeatTimeout).UtcDateTime;
         HeartbeatResponse response = await connection.Dispatcher.HeartbeatAsync(
-            new HeartbeatRequest { SessionId = sessionId }, deadline: deadline, cancellationToken: connection.Closed);
-        connection.Report(new SessionInput.HeartbeatAcknowledged(connection.Epoch, response.Period.OrDefault(SwarmDefaults.HeartbeatPeriod)));
+            new HeartbeatRequest { SessionId = sessionId },
+            deadline: deadline,
+            cancellationToken: connection.Closed
+        );
+        connection.Report(
+            new SessionInput.HeartbeatAcknowledged(connection.Epoch, response.Period.OrDefault(SwarmDefaults.HeartbeatPeriod))
+        );
         return true;
     }
 
-    [LoggerMessage(EventId = 105, EventName = "SessionOpened", Level = LogLevel.Debug,
-        Message = "Session {SessionId} is open with manager {Manager}")]
+    [LoggerMessage(
+        EventId = 105,
+        EventName = "SessionOpened",
+        Level = LogLevel.Debug,
+        Message = "Session {SessionId} is open with manager {Manager}"
+    )]
     private static partial void LogOpened(ILogger logger, string sessionId, string manager);
 
-    [LoggerMessage(EventId = 106, EventName = "SessionLost", Level = LogLevel.Debug,
-        Message = "The session failed ({Part}, {Status}): {Reason}. Retrying in {Wait:0.0} s")]
+    [LoggerMessage(
+        EventId = 106,
+        EventName = "SessionLost",
+        Level = LogLevel.Debug,
+        Message = "The session failed ({Part}, {Status}): {Reason}. Retrying in {Wait:0.0} s"
+    )]
     private static partial void LogLost(ILogger logger, SessionPart part, StatusCode status, string reason, double wait);
 
     [LoggerMessage(EventId = 107, EventName = "SessionDefect", Level = LogLevel.Error, Message = "Unexpected error in {Part}")]
     private static partial void LogDefect(ILogger logger, Exception error, SessionPart part);
 
     [LoggerMessage(
-        EventId = 116, EventName = "NotAnnounced", Level = LogLevel.Information,
-        Message = "Cannot announce to the manager that this node stops: {Reason}")]
+        EventId = 116,
+        EventName = "NotAnnounced",
+        Level = LogLevel.Information,
+        Message = "Cannot announce to the manager that this node stops: {Reason}"
+    )]
     private static partial void LogNotAnnounced(ILogger logger, string reason);
 }
 

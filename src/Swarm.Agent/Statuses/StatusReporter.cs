@@ -180,11 +180,19 @@ internal sealed partial class StatusReporter
         ScheduleSend();
     }
 
-    [LoggerMessage(EventId = 109, EventName = "StatusRefused", Level = LogLevel.Warning,
-        Message = "The manager rejected the status of task {TaskId}: {Reason}")]
+    [LoggerMessage(
+        EventId = 109,
+        EventName = "StatusRefused",
+        Level = LogLevel.Warning,
+        Message = "The manager rejected the status of task {TaskId}: {Reason}"
+    )]
     private static partial void LogRejected(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 110, EventName = "StatusesNotSent", Level = LogLevel.Information,
-        Message = "The manager did not receive task statuses. The agent sends them again: {Reason}")]
+    [LoggerMessage(
+        EventId = 110,
+        EventName = "StatusesNotSent",
+        Level = LogLevel.Information,
+        Message = "The manager did not receive task statuses. The agent sends them again: {Reason}"
+    )]
     private static partial void LogFailed(ILogger logger, string reason);
 }

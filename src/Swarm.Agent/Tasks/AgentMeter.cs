@@ -19,8 +19,14 @@ internal static class AgentMeter
     private static readonly ActivitySource Activities = new(SwarmTelemetry.Agent);
     private static readonly Meter Meter = new(SwarmTelemetry.Agent);
 
-    public static Histogram<double> OperationDuration { get; } = Meter.CreateHistogram(
-        "swarm.agent.operation.duration", "s", "Time that an executor needed for an operation of a task", null, Durations);
+    public static Histogram<double> OperationDuration { get; } =
+        Meter.CreateHistogram(
+            "swarm.agent.operation.duration",
+            "s",
+            "Time that an executor needed for an operation of a task",
+            null,
+            Durations
+        );
 
     /// <summary>Starts the activity of an operation.</summary>
     /// <returns>The activity. Null if nobody collects it, and for a wait, because a wait lasts as long as the work of the task.</returns>
@@ -62,7 +68,8 @@ internal static class AgentMeter
             OperationDuration.Record(
                 duration.TotalSeconds,
                 new KeyValuePair<string, object?>("operation", outcome.Operation.ToString().ToLowerInvariant()),
-                new KeyValuePair<string, object?>("outcome", outcome.Kind.ToString().ToLowerInvariant()));
+                new KeyValuePair<string, object?>("outcome", outcome.Kind.ToString().ToLowerInvariant())
+            );
         }
     }
 }

@@ -153,8 +153,15 @@ internal sealed class TaskManagerCore
         if (!_status.State.IsTerminal())
         {
             bool started = _status.State >= TaskState.Starting;
-            ApplyDecision(new TaskDecision(
-                started ? TaskState.Failed : TaskState.Rejected, started ? "failed" : "rejected", reason, TaskOperation.None), now);
+            ApplyDecision(
+                new TaskDecision(
+                    started ? TaskState.Failed : TaskState.Rejected,
+                    started ? "failed" : "rejected",
+                    reason,
+                    TaskOperation.None
+                ),
+                now
+            );
         }
     }
 
@@ -262,14 +269,15 @@ internal sealed class TaskManagerCore
     internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now)
     {
         ApplyRuntimeStatus(runtimeStatus);
-        bool isUnreachable = IsDraining && outcome is
-        {
-            Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate,
-        };
+        bool isUnreachable =
+            IsDraining && outcome is { Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate };
         _unreachableSince = isUnreachable ? _unreachableSince ?? now : null;
         _isAbandoned |= now - _unreachableSince >= MaxStopRetryTime;
         bool wasCancelled = interrupted && outcome.Kind == TaskOutcomeKind.Cancelled;
-        ApplyDecision(wasCancelled ? TaskStateMachine.Next(_status.State, Desired) : TaskStateMachine.After(_status.State, Desired, outcome), now);
+        ApplyDecision(
+            wasCancelled ? TaskStateMachine.Next(_status.State, Desired) : TaskStateMachine.After(_status.State, Desired, outcome),
+            now
+        );
     }
 
     /// <summary>A <see cref="TaskStepKind.Drain"/> step ended, with or without an error.</summary>
@@ -344,7 +352,9 @@ internal sealed class TaskManagerCore
 
             if (IsUnassigned && ended)
             {
-                return _assignment == AssignmentPhase.Removed || !_hasController ? new TaskStep(TaskStepKind.Delete) : WhenDue(TaskStepKind.Remove, now);
+                return _assignment == AssignmentPhase.Removed || !_hasController
+                    ? new TaskStep(TaskStepKind.Delete)
+                    : WhenDue(TaskStepKind.Remove, now);
             }
 
             if (_updatePending && !ended)
@@ -375,13 +385,17 @@ internal sealed class TaskManagerCore
         }
     }
 
-    private TaskState Desired => IsUnassigned ? TaskState.Remove : IsDraining ? Max(TaskState.Shutdown, _task.DesiredState) : _task.DesiredState;
+    private TaskState Desired =>
+        IsUnassigned ? TaskState.Remove
+        : IsDraining ? Max(TaskState.Shutdown, _task.DesiredState)
+        : _task.DesiredState;
 
     private bool IsDraining => _shutdown != ShutdownPhase.None;
 
     private bool HasConnections => _networks != NetworkPhase.Released && HasNetworks(_task);
 
-    private TaskStep WhenDue(TaskStepKind kind, DateTimeOffset now) => _notBefore > now ? new(TaskStepKind.Wait, Until: _notBefore) : new(kind);
+    private TaskStep WhenDue(TaskStepKind kind, DateTimeOffset now) =>
+        _notBefore > now ? new(TaskStepKind.Wait, Until: _notBefore) : new(kind);
 
     private void DesiredStateChanged(TaskState before)
     {
@@ -434,9 +448,13 @@ internal sealed class TaskManagerCore
     }
 
     private static bool SameDefinition(ClusterTask a, ClusterTask b) =>
-        Equals(a.Spec, b.Spec) && Equals(a.Annotations, b.Annotations) && Equals(a.ServiceAnnotations, b.ServiceAnnotations)
-        && Equals(a.Endpoint, b.Endpoint) && Equals(a.LogDriver, b.LogDriver)
-        && a.Networks.Equals(b.Networks) && a.Volumes.Equals(b.Volumes)
+        Equals(a.Spec, b.Spec)
+        && Equals(a.Annotations, b.Annotations)
+        && Equals(a.ServiceAnnotations, b.ServiceAnnotations)
+        && Equals(a.Endpoint, b.Endpoint)
+        && Equals(a.LogDriver, b.LogDriver)
+        && a.Networks.Equals(b.Networks)
+        && a.Volumes.Equals(b.Volumes)
         && a.AssignedGenericResources.Equals(b.AssignedGenericResources);
 
     private static TaskState Max(TaskState a, TaskState b) => a > b ? a : b;

@@ -32,7 +32,8 @@ internal sealed class TaskRunner
         Mailbox mailbox,
         Mailbox executorMailbox,
         ILogger logger,
-        Action<TaskRunner> statusSaved)
+        Action<TaskRunner> statusSaved
+    )
     {
         (_core, _createController, _mailbox, ExecutorMailbox) = (core, createController, mailbox, executorMailbox);
         _clock = new MonotonicClock(mailbox.Time);

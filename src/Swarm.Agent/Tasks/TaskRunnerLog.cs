@@ -7,31 +7,59 @@ namespace Swarm.Agent.Tasks;
 /// <summary>The log messages about single tasks. Event ids and names are public: add new ones, but do not change existing ones.</summary>
 internal static partial class TaskRunnerLog
 {
-    [LoggerMessage(EventId = 111, EventName = "OperationEnded", Level = LogLevel.Debug,
-        Message = "Task {TaskId}: {Operation} ended: {Outcome} {Error}")]
+    [LoggerMessage(
+        EventId = 111,
+        EventName = "OperationEnded",
+        Level = LogLevel.Debug,
+        Message = "Task {TaskId}: {Operation} ended: {Outcome} {Error}"
+    )]
     public static partial void Ended(ILogger logger, string taskId, TaskOperation operation, TaskOutcomeKind outcome, string error);
 
-    [LoggerMessage(EventId = 112, EventName = "ChangeNotTaken", Level = LogLevel.Warning,
-        Message = "Cannot update task {TaskId} to its changed definition: {Reason}")]
+    [LoggerMessage(
+        EventId = 112,
+        EventName = "ChangeNotTaken",
+        Level = LogLevel.Warning,
+        Message = "Cannot update task {TaskId} to its changed definition: {Reason}"
+    )]
     public static partial void UpdateFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 113, EventName = "NotRemoved", Level = LogLevel.Warning,
-        Message = "Cannot remove task {TaskId} yet: {Reason}")]
+    [LoggerMessage(
+        EventId = 113,
+        EventName = "NotRemoved",
+        Level = LogLevel.Warning,
+        Message = "Cannot remove task {TaskId} yet: {Reason}"
+    )]
     public static partial void RemoveFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 114, EventName = "FactsNotRead", Level = LogLevel.Warning,
-        Message = "Cannot read the ports and the process of task {TaskId}: {Reason}")]
+    [LoggerMessage(
+        EventId = 114,
+        EventName = "FactsNotRead",
+        Level = LogLevel.Warning,
+        Message = "Cannot read the ports and the process of task {TaskId}: {Reason}"
+    )]
     public static partial void StatusReadFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 117, EventName = "NotStopped", Level = LogLevel.Warning,
-        Message = "Task {TaskId} cannot be stopped: {Reason}")]
+    [LoggerMessage(
+        EventId = 117,
+        EventName = "NotStopped",
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId} cannot be stopped: {Reason}"
+    )]
     public static partial void NotStopped(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 119, EventName = "NotDrained", Level = LogLevel.Warning,
-        Message = "Task {TaskId} stops, although other nodes may still send connections to it: {Reason}")]
+    [LoggerMessage(
+        EventId = 119,
+        EventName = "NotDrained",
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId} stops, although other nodes may still send connections to it: {Reason}"
+    )]
     public static partial void DrainFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 120, EventName = "NotReleased", Level = LogLevel.Warning,
-        Message = "Cannot remove the network connections of task {TaskId} yet: {Reason}")]
+    [LoggerMessage(
+        EventId = 120,
+        EventName = "NotReleased",
+        Level = LogLevel.Warning,
+        Message = "Cannot remove the network connections of task {TaskId} yet: {Reason}"
+    )]
     public static partial void ReleaseFailed(ILogger logger, string taskId, string reason);
 }

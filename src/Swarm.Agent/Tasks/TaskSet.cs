@@ -33,7 +33,8 @@ internal sealed partial class TaskSet
         StateWriter writer,
         Mailbox mailbox,
         ExecutorMailboxes executorMailboxes,
-        ILogger logger)
+        ILogger logger
+    )
     {
         _options = options;
         _executors = executors;
@@ -73,8 +74,7 @@ internal sealed partial class TaskSet
         _runners.Values.Where(static runner => !runner.Core.IsUnassigned).Select(static runner => runner.Core.Task);
 
     /// <summary>The tasks whose work runs, ordered by id.</summary>
-    internal IEnumerable<TaskRunner> Running =>
-        _runners.Values.Where(static runner => runner.Core.Status.State == TaskState.Running);
+    internal IEnumerable<TaskRunner> Running => _runners.Values.Where(static runner => runner.Core.Status.State == TaskState.Running);
 
     /// <summary>Gets all tasks with their last observed status, ordered by id. Includes tasks that are still being cleaned up.</summary>
     internal IReadOnlyList<StoredTask> Snapshot() =>
@@ -82,8 +82,7 @@ internal sealed partial class TaskSet
 
     /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
     /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
-    internal Task WhenControllerDecidedAsync(string taskId) =>
-        _runners.GetValueOrDefault(taskId)?.ControllerDecided ?? Task.CompletedTask;
+    internal Task WhenControllerDecidedAsync(string taskId) => _runners.GetValueOrDefault(taskId)?.ControllerDecided ?? Task.CompletedTask;
 
     /// <summary>Gets the source of the log lines of a task. First call <see cref="WhenControllerDecidedAsync"/>.</summary>
     /// <returns>The source. Null if the task is unknown or keeps no output.</returns>
@@ -99,8 +98,10 @@ internal sealed partial class TaskSet
     internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Core.HasEnded != false;
 
     /// <summary>Gets whether a task can have files of a cluster volume open.</summary>
-    internal bool IsUsingVolume(string volumeId) => _runners.Values.Any(runner =>
-        runner.Core.Status.State is TaskState.Starting or TaskState.Running && runner.Core.Task.GetVolumes().Any(v => v.Id == volumeId));
+    internal bool IsUsingVolume(string volumeId) =>
+        _runners.Values.Any(runner =>
+            runner.Core.Status.State is TaskState.Starting or TaskState.Running && runner.Core.Task.GetVolumes().Any(v => v.Id == volumeId)
+        );
 
     /// <summary>Adds the tasks from the state store after a restart.</summary>
     internal void Restore(IReadOnlyList<StoredTask> stored)
@@ -196,8 +197,14 @@ internal sealed partial class TaskSet
     /// <returns>Completes when they are removed, or after <see cref="SwarmAgentOptions.DrainTimeout"/>.</returns>
     internal async Task RemoveUnwantedAsync()
     {
-        List<TaskRunner> unwanted = [.. _runners.Values.Where(static runner => !runner.Core.IsAbandoned && !runner.HasNoWork
-            && (runner.Core.IsUnassigned || runner.Core.Task.DesiredState == TaskState.Remove))];
+        List<TaskRunner> unwanted =
+        [
+            .. _runners.Values.Where(static runner =>
+                !runner.Core.IsAbandoned
+                && !runner.HasNoWork
+                && (runner.Core.IsUnassigned || runner.Core.Task.DesiredState == TaskState.Remove)
+            ),
+        ];
         var clock = new MonotonicClock(_mailbox.Time);
         var timer = new MailboxTimer(_mailbox, () => clock.Now, () => unwanted.ForEach(static runner => runner.Detach()));
         timer.Set(clock.Now + _options.DrainTimeout);
@@ -251,7 +258,8 @@ internal sealed partial class TaskSet
             _mailbox,
             _executorMailboxes.Next(),
             _logger,
-            OnStatusSaved)
+            OnStatusSaved
+        )
         {
             IsExecutorReady = () => IsReady(stored),
         };
@@ -315,7 +323,8 @@ internal sealed partial class TaskSet
 
         if (Problem.Length == 0)
         {
-            Problem = $"this node still has tasks for the runtime '{name}', but was started without this executor. "
+            Problem =
+                $"this node still has tasks for the runtime '{name}', but was started without this executor. "
                 + "Start it with the executor, or let it leave the cluster";
             LogMissingExecutor(_logger, Problem);
         }
@@ -326,7 +335,9 @@ internal sealed partial class TaskSet
     private ITaskController? CreateController(TaskManagerCore core, StoredTask stored)
     {
         ITaskController? controller = CreateController(
-            stored.Status is null ? stored.Task : stored.Task.WithStatus(stored.Status), out string rejection);
+            stored.Status is null ? stored.Task : stored.Task.WithStatus(stored.Status),
+            out string rejection
+        );
         if (controller is null)
         {
             LogRejected(_logger, stored.Task.Id, rejection);
@@ -348,9 +359,10 @@ internal sealed partial class TaskSet
 
             string name = RuntimePlugins.NameOf(task);
             string has = string.Join(", ", _executors.Select(static executor => executor.RuntimeName));
-            rejection = name.Length == 0
-                ? "the task specifies no runtime"
-                : $"this node has no executor for the runtime '{name}' (available: {(has.Length == 0 ? "none" : has)})";
+            rejection =
+                name.Length == 0
+                    ? "the task specifies no runtime"
+                    : $"this node has no executor for the runtime '{name}' (available: {(has.Length == 0 ? "none" : has)})";
         }
         catch (Exception e)
         {
@@ -390,9 +402,13 @@ internal sealed partial class TaskSet
         }
     }
 
-    [LoggerMessage(EventId = 121, EventName = "TaskAbandoned", Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 121,
+        EventName = "TaskAbandoned",
+        Level = LogLevel.Warning,
         Message = "The node stops without the end of task {TaskId}, because its executor does not respond. "
-            + "After the next start, the node continues or removes the task. {Reason}")]
+            + "After the next start, the node continues or removes the task. {Reason}"
+    )]
     private static partial void LogAbandoned(ILogger logger, string taskId, string reason);
 
     [LoggerMessage(EventId = 123, EventName = "ExecutorMissing", Level = LogLevel.Error, Message = "Tasks wait: {Reason}")]

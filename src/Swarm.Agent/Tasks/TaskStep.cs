@@ -9,7 +9,11 @@ namespace Swarm.Agent.Tasks;
 /// <param name="Until">The end of the wait, for <see cref="TaskStepKind.Wait"/>. Null waits until the next input.</param>
 /// <param name="Value">The task, for <see cref="TaskStepKind.Save"/> and <see cref="TaskStepKind.Update"/>.</param>
 internal readonly record struct TaskStep(
-    TaskStepKind Kind, TaskOperation Operation = TaskOperation.None, DateTimeOffset? Until = null, StoredTask? Value = null);
+    TaskStepKind Kind,
+    TaskOperation Operation = TaskOperation.None,
+    DateTimeOffset? Until = null,
+    StoredTask? Value = null
+);
 
 /// <summary>The kinds of steps of <see cref="TaskManagerCore"/>.</summary>
 internal enum TaskStepKind

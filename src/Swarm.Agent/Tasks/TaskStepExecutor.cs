@@ -20,7 +20,14 @@ namespace Swarm.Agent.Tasks;
 /// <param name="clock">The clock for the results.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class TaskStepExecutor(
-    TaskManagerCore core, NodeDependencies node, StateWriter writer, Mailbox mailbox, Mailbox executorMailbox, MonotonicClock clock, ILogger logger)
+    TaskManagerCore core,
+    NodeDependencies node,
+    StateWriter writer,
+    Mailbox mailbox,
+    Mailbox executorMailbox,
+    MonotonicClock clock,
+    ILogger logger
+)
 {
     private readonly RuntimeStatusReader _statusReader = new(core.Task.Id, logger);
     private CancellationTokenSource? _callEnd;
@@ -40,17 +47,18 @@ internal sealed class TaskStepExecutor(
     private string Id => core.Task.Id;
 
     /// <summary>Executes a step of any kind except <see cref="TaskStepKind.Wait"/> and <see cref="TaskStepKind.Done"/>.</summary>
-    public Task ExecuteAsync(TaskStep step) => step.Kind switch
-    {
-        TaskStepKind.Save => SaveAsync(step.Value!),
-        TaskStepKind.Update => UpdateAsync(step.Value!.Task),
-        TaskStepKind.Drain => DrainAsync(),
-        TaskStepKind.Operate => OperateAsync(step.Operation),
-        TaskStepKind.Release => ReleaseAsync(),
-        TaskStepKind.Remove => RemoveAsync(),
-        TaskStepKind.Delete => DeleteAsync(),
-        _ => throw new InvalidOperationException($"a step of the kind {step.Kind} needs no call"),
-    };
+    public Task ExecuteAsync(TaskStep step) =>
+        step.Kind switch
+        {
+            TaskStepKind.Save => SaveAsync(step.Value!),
+            TaskStepKind.Update => UpdateAsync(step.Value!.Task),
+            TaskStepKind.Drain => DrainAsync(),
+            TaskStepKind.Operate => OperateAsync(step.Operation),
+            TaskStepKind.Release => ReleaseAsync(),
+            TaskStepKind.Remove => RemoveAsync(),
+            TaskStepKind.Delete => DeleteAsync(),
+            _ => throw new InvalidOperationException($"a step of the kind {step.Kind} needs no call"),
+        };
 
     /// <summary>Cancels the step in progress if the last change of the task made it useless.</summary>
     public void CancelIfObsolete()
@@ -123,15 +131,17 @@ internal sealed class TaskStepExecutor(
         using Activity? activity = AgentMeter.Start(operation, core.Task);
         long started = mailbox.Time.GetTimestamp();
         TimeSpan stopDelay = operation is TaskOperation.Shutdown ? TakeStopDelay() : TimeSpan.Zero;
-        Exception? error = await CallAsync(operation switch
-        {
-            TaskOperation.Prepare => token => CallWithVolumesAsync(Controller!.PrepareAsync, token),
-            TaskOperation.Start => token => CallWithVolumesAsync(Controller!.StartAsync, token),
-            TaskOperation.Wait => Controller!.WaitAsync,
-            TaskOperation.Shutdown => token => ShutdownAsync(stopDelay, token),
-            TaskOperation.Terminate => Controller!.TerminateAsync,
-            _ => throw new InvalidOperationException($"operation {operation} is not a call to a controller"),
-        });
+        Exception? error = await CallAsync(
+            operation switch
+            {
+                TaskOperation.Prepare => token => CallWithVolumesAsync(Controller!.PrepareAsync, token),
+                TaskOperation.Start => token => CallWithVolumesAsync(Controller!.StartAsync, token),
+                TaskOperation.Wait => Controller!.WaitAsync,
+                TaskOperation.Shutdown => token => ShutdownAsync(stopDelay, token),
+                TaskOperation.Terminate => Controller!.TerminateAsync,
+                _ => throw new InvalidOperationException($"operation {operation} is not a call to a controller"),
+            }
+        );
         TaskOutcome outcome = TaskOutcome.From(operation, error);
         AgentMeter.Record(activity, outcome, mailbox.Time.GetElapsedTime(started));
         bool wasInterrupted = _isInterrupted;

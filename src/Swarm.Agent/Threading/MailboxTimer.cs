@@ -27,7 +27,8 @@ internal sealed class MailboxTimer
             },
             this,
             Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>Changes the time of the timer.</summary>

@@ -27,7 +27,11 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
 
     /// <summary>Makes a volume available. Repeated calls have no effect.</summary>
     internal async Task PublishAsync(
-        VolumeAssignment volume, VolumePaths paths, IReadOnlyDictionary<string, string> secrets, CancellationToken cancellationToken)
+        VolumeAssignment volume,
+        VolumePaths paths,
+        IReadOnlyDictionary<string, string> secrets,
+        CancellationToken cancellationToken
+    )
     {
         if (needsDirectories)
         {
@@ -40,7 +44,9 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
             CreateDirectory(staged);
             var stage = new Csi.NodeStageVolumeRequest
             {
-                VolumeId = volume.VolumeId, StagingTargetPath = staged, VolumeCapability = CsiMessages.ToCapability(volume.AccessMode),
+                VolumeId = volume.VolumeId,
+                StagingTargetPath = staged,
+                VolumeCapability = CsiMessages.ToCapability(volume.AccessMode),
             };
             Add(stage.Secrets, secrets);
             Add(stage.VolumeContext, volume.VolumeContext);
@@ -67,12 +73,15 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
     internal async Task UnpublishAsync(VolumeAssignment volume, VolumePaths paths, CancellationToken cancellationToken)
     {
         await _node.NodeUnpublishVolumeAsync(
-            new Csi.NodeUnpublishVolumeRequest { VolumeId = volume.VolumeId, TargetPath = paths.Published }, cancellationToken: cancellationToken);
+            new Csi.NodeUnpublishVolumeRequest { VolumeId = volume.VolumeId, TargetPath = paths.Published },
+            cancellationToken: cancellationToken
+        );
         if (await HasStagingAsync(cancellationToken))
         {
             await _node.NodeUnstageVolumeAsync(
                 new Csi.NodeUnstageVolumeRequest { VolumeId = volume.VolumeId, StagingTargetPath = paths.Staged },
-                cancellationToken: cancellationToken);
+                cancellationToken: cancellationToken
+            );
             if (needsDirectories && Directory.Exists(paths.Staged))
             {
                 // The directory is empty, because nothing is mounted there now. Otherwise this call fails and deletes nothing.
@@ -89,8 +98,10 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
     // The plugin can be replaced by a newer version at any time. So the response is not stored.
     private async Task<bool> HasStagingAsync(CancellationToken cancellationToken)
     {
-        Csi.NodeGetCapabilitiesResponse response =
-            await _node.NodeGetCapabilitiesAsync(new Csi.NodeGetCapabilitiesRequest(), cancellationToken: cancellationToken);
+        Csi.NodeGetCapabilitiesResponse response = await _node.NodeGetCapabilitiesAsync(
+            new Csi.NodeGetCapabilitiesRequest(),
+            cancellationToken: cancellationToken
+        );
         return response.Capabilities.Any(static c => c.Rpc?.Type == RpcType.StageUnstageVolume);
     }
 

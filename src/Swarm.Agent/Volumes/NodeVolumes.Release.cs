@@ -78,8 +78,9 @@ internal sealed partial class NodeVolumes
         {
             string[] ids = [.. _released];
             var request = new UpdateVolumeStatusRequest { SessionId = connection.SessionId };
-            request.Updates.AddRange(ids.Select(
-                static id => new UpdateVolumeStatusRequest.Types.VolumeStatusUpdate { Id = id, Unpublished = true }));
+            request.Updates.AddRange(
+                ids.Select(static id => new UpdateVolumeStatusRequest.Types.VolumeStatusUpdate { Id = id, Unpublished = true })
+            );
             try
             {
                 DateTime deadline = (_mailbox.Time.GetUtcNow() + _options.RpcTimeout).UtcDateTime;
@@ -101,7 +102,11 @@ internal sealed partial class NodeVolumes
         _isReporting = false;
     }
 
-    [LoggerMessage(EventId = 132, EventName = "VolumesNotReported", Level = LogLevel.Information,
-        Message = "The manager did not receive the report about released volumes. The agent sends it again: {Reason}")]
+    [LoggerMessage(
+        EventId = 132,
+        EventName = "VolumesNotReported",
+        Level = LogLevel.Information,
+        Message = "The manager did not receive the report about released volumes. The agent sends it again: {Reason}"
+    )]
     private static partial void LogNotReported(ILogger logger, string reason);
 }

@@ -171,8 +171,8 @@ internal sealed partial class NodeVolumes
     }
 
     // The result of InvokeAsync would end a limited wait on another thread.
-    private async Task<IReadOnlyList<VolumeAssignment>> ReadRecordsAsync() => await _pluginMailbox.InvokeAsync(
-        () => VolumeRecords.Load(_options.VolumeDirectory, reason => LogRecordNotRead(_logger, reason)));
+    private async Task<IReadOnlyList<VolumeAssignment>> ReadRecordsAsync() =>
+        await _pluginMailbox.InvokeAsync(() => VolumeRecords.Load(_options.VolumeDirectory, reason => LogRecordNotRead(_logger, reason)));
 
     private void SignalChange()
     {
@@ -222,7 +222,8 @@ internal sealed partial class NodeVolumes
                 string error = _machine.ErrorOf(missing.Id);
                 throw new TaskControllerException(
                     $"volume {missing.Source} is not available on this node: "
-                    + (error.Length > 0 ? error : "the managers have not attached it. Check it with 'swarmctl volume inspect'."));
+                        + (error.Length > 0 ? error : "the managers have not attached it. Check it with 'swarmctl volume inspect'.")
+                );
             }
         }
     }
@@ -231,11 +232,11 @@ internal sealed partial class NodeVolumes
     private async void Run(VolumeStep step)
     {
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
-        string error = await CallAsync(
-            step.Volume.Driver?.Name ?? "",
-            SwarmAgentOptions.VolumeCallTimeout,
-            (plugin, token) => step.IsRemoved
-                ? plugin.UnpublishAsync(step.Volume, paths, token) : plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token));
+        string error = await CallAsync(step.Volume.Driver?.Name ?? "", SwarmAgentOptions.VolumeCallTimeout, (plugin, token) =>
+            step.IsRemoved
+                ? plugin.UnpublishAsync(step.Volume, paths, token)
+                : plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token)
+        );
         if (_stopping.IsCancellationRequested)
         {
             return;
@@ -262,15 +263,17 @@ internal sealed partial class NodeVolumes
         Continue();
     }
 
-    private Dictionary<string, string> ReadSecrets(VolumeAssignment volume) => volume.Secrets.ToDictionary(
-        static s => s.Key,
-        s => GetSecret(s.Secret)?.Spec.Data.ToStringUtf8()
-            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"this node has not yet received secret {s.Secret}"),
-        StringComparer.Ordinal);
+    private Dictionary<string, string> ReadSecrets(VolumeAssignment volume) =>
+        volume.Secrets.ToDictionary(
+            static s => s.Key,
+            s =>
+                GetSecret(s.Secret)?.Spec.Data.ToStringUtf8()
+                ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"this node has not yet received secret {s.Secret}"),
+            StringComparer.Ordinal
+        );
 
     // Returns the error text, or an empty string for success.
-    private async Task<string> CallAsync(
-        string name, TimeSpan timeout, Func<NodeVolumePlugin, CancellationToken, Task> call)
+    private async Task<string> CallAsync(string name, TimeSpan timeout, Func<NodeVolumePlugin, CancellationToken, Task> call)
     {
         if (_options.VolumePlugins is not { } plugins || plugins.Find(name) is not { } invoker)
         {
@@ -287,20 +290,33 @@ internal sealed partial class NodeVolumes
         catch (Exception e)
         {
             // The code of the plugin or the access to its directories failed. The machine tries again.
-            return limit.IsCancellationRequested ? $"plugin {name} did not respond within {timeout.TotalSeconds:0.###} s"
+            return limit.IsCancellationRequested
+                ? $"plugin {name} did not respond within {timeout.TotalSeconds:0.###} s"
                 : ErrorText.Of(e).ReplaceLineEndings(" ");
         }
     }
 
-    [LoggerMessage(EventId = 130, EventName = "VolumeFailed", Level = LogLevel.Warning,
-        Message = "Cannot {What} volume {VolumeId} on this node: {Reason}")]
+    [LoggerMessage(
+        EventId = 130,
+        EventName = "VolumeFailed",
+        Level = LogLevel.Warning,
+        Message = "Cannot {What} volume {VolumeId} on this node: {Reason}"
+    )]
     private static partial void LogFailed(ILogger logger, string volumeId, string what, string reason);
 
-    [LoggerMessage(EventId = 131, EventName = "VolumePluginFailed", Level = LogLevel.Warning,
-        Message = "Volume plugin {Plugin} does not describe this node, so the node gets no tasks for it: {Reason}")]
+    [LoggerMessage(
+        EventId = 131,
+        EventName = "VolumePluginFailed",
+        Level = LogLevel.Warning,
+        Message = "Volume plugin {Plugin} does not describe this node, so the node gets no tasks for it: {Reason}"
+    )]
     private static partial void LogNotDescribed(ILogger logger, string plugin, string reason);
 
-    [LoggerMessage(EventId = 133, EventName = "VolumeRecordNotRead", Level = LogLevel.Warning,
-        Message = "Cannot read which volumes this node had before. It releases them only when the managers request it: {Reason}")]
+    [LoggerMessage(
+        EventId = 133,
+        EventName = "VolumeRecordNotRead",
+        Level = LogLevel.Warning,
+        Message = "Cannot read which volumes this node had before. It releases them only when the managers request it: {Reason}"
+    )]
     private static partial void LogRecordNotRead(ILogger logger, string reason);
 }

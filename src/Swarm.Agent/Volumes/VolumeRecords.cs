@@ -45,7 +45,8 @@ internal static class VolumeRecords
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the node cannot write to {folder}: {e.Message.TrimEnd('.')}. Check the free space and the permissions of this directory.",
-                e);
+                e
+            );
         }
     }
 

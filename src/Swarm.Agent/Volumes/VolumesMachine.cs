@@ -39,8 +39,8 @@ internal sealed class VolumesMachine
     }
 
     /// <summary>The time of the next retry. Null if there is none.</summary>
-    internal DateTimeOffset? NextDue => _entries.Values
-        .Where(static e => e.Call == CallState.Waiting).Select(static e => (DateTimeOffset?)e.Due).Min();
+    internal DateTimeOffset? NextDue =>
+        _entries.Values.Where(static e => e.Call == CallState.Waiting).Select(static e => (DateTimeOffset?)e.Due).Min();
 
     /// <summary>Gets the volumes that are or were available, and are not released yet.</summary>
     internal IEnumerable<VolumeAssignment> Volumes => _entries.Values.Select(static e => e.Volume);

@@ -35,8 +35,9 @@ internal sealed class ApplicationServices
 
     /// <summary>Finds the endpoint of a reference.</summary>
     /// <returns>The endpoint. Null if its resource does not become a service of this cluster.</returns>
-    public ServiceEndpoint? FindEndpoint(EndpointReference reference) => GetEndpoints(reference.Resource)
-        .FirstOrDefault(e => string.Equals(e.Name, reference.EndpointName, StringComparison.OrdinalIgnoreCase));
+    public ServiceEndpoint? FindEndpoint(EndpointReference reference) =>
+        GetEndpoints(reference.Resource)
+            .FirstOrDefault(e => string.Equals(e.Name, reference.EndpointName, StringComparison.OrdinalIgnoreCase));
 }
 
 /// <summary>An endpoint of a resource, as other services in the cluster see it. Immutable.</summary>
@@ -49,7 +50,15 @@ internal sealed class ApplicationServices
 /// <param name="IsTls">True if the container expects TLS.</param>
 /// <param name="IsHttpsByDefault">True if it has https only during development. In the cluster, it uses http.</param>
 internal sealed record ServiceEndpoint(
-    string Name, string Scheme, int Port, int? PublishedPort, bool IsExternal, bool IsUdp, bool IsTls, bool IsHttpsByDefault)
+    string Name,
+    string Scheme,
+    int Port,
+    int? PublishedPort,
+    bool IsExternal,
+    bool IsUdp,
+    bool IsTls,
+    bool IsHttpsByDefault
+)
 {
     // The default of .NET's container images.
     private const int DefaultPort = 8080;
@@ -86,6 +95,7 @@ internal sealed record ServiceEndpoint(
             endpoint.IsExternal,
             endpoint.Protocol == ProtocolType.Udp,
             endpoint.TlsEnabled && !isHttpsByDefault,
-            isHttpsByDefault);
+            isHttpsByDefault
+        );
     }
 }

@@ -18,7 +18,8 @@ internal sealed class ComposeApplication
 
     private static readonly JsonSerializerOptions _json = new()
     {
-        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, WriteIndented = true,
+        Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
+        WriteIndented = true,
     };
 
     private ComposeApplication(string text, ComposeVariables variables, IReadOnlyCollection<string> warnings) =>
@@ -47,13 +48,16 @@ internal sealed class ComposeApplication
         SwarmEnvironmentResource environment,
         DistributedApplicationModel model,
         DistributedApplicationExecutionContext execution,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         var resources = new ApplicationServices(environment, model);
         if (resources.Resources.Count == 0)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, "the application has no project and no container that a cluster could run");
+                SwarmErrorCode.FailedPrecondition,
+                "the application has no project and no container that a cluster could run"
+            );
         }
 
         var variables = new ComposeVariables(model.Resources.OfType<ParameterResource>().Select(static p => p.Name));
@@ -86,6 +90,14 @@ internal sealed class ComposeApplication
     private static string Format(JsonObject file)
     {
         byte[] json = Encoding.UTF8.GetBytes(file.ToJsonString(_json));
-        return ComposeFile.Format([FileName], new ComposeOptions { ReadFile = _ => json, VariableFiles = [], KeepVariables = true });
+        return ComposeFile.Format(
+            [FileName],
+            new ComposeOptions
+            {
+                ReadFile = _ => json,
+                VariableFiles = [],
+                KeepVariables = true,
+            }
+        );
     }
 }

@@ -18,7 +18,8 @@ internal sealed class ServiceWriter(
     ApplicationServices services,
     ComposeVariables variables,
     ValueWriter values,
-    StorageWriter storage)
+    StorageWriter storage
+)
 {
     // Clients and the nodes need this time to notice that a task will stop. So no request fails during an update.
     private static readonly TimeSpan _stopDelay = TimeSpan.FromSeconds(2);
@@ -52,8 +53,8 @@ internal sealed class ServiceWriter(
         return service;
     }
 
-    private string WriteImage(IResource resource) => resource.RequiresImageBuild()
-        ? variables.AddImage(resource)
+    private string WriteImage(IResource resource) =>
+        resource.RequiresImageBuild() ? variables.AddImage(resource)
         : resource.TryGetContainerImageName(out string? image) ? ValueWriter.Escape(image!)
         : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{resource.Name} has no container image");
 
@@ -109,11 +110,12 @@ internal sealed class ServiceWriter(
     }
 
     // Projects have no certificate in the cluster. So they cannot listen on a port for https, and clients must not prefer https.
-    private bool IsForMissingHttps(IResource resource, string name, object value) => name == "HTTPS_PORTS"
-        ? !services.GetEndpoints(resource).Any(static e => e.Scheme == "https")
-        : name.StartsWith("services__", StringComparison.Ordinal)
-            && value is EndpointReference reference
-            && services.FindEndpoint(reference) is { IsHttpsByDefault: true };
+    private bool IsForMissingHttps(IResource resource, string name, object value) =>
+        name == "HTTPS_PORTS"
+            ? !services.GetEndpoints(resource).Any(static e => e.Scheme == "https")
+            : name.StartsWith("services__", StringComparison.Ordinal)
+                && value is EndpointReference reference
+                && services.FindEndpoint(reference) is { IsHttpsByDefault: true };
 
     // Services reach each other without published ports.
     private void WritePorts(IResource resource, JsonObject service)
@@ -123,7 +125,8 @@ internal sealed class ServiceWriter(
         // A project has the same port for http and https. The cluster publishes it once.
         ServiceEndpoint[] published =
         [
-            .. external.Where(e => !e.IsHttpsByDefault || !external.Any(o => !o.IsHttpsByDefault && o.Port == e.Port))
+            .. external
+                .Where(e => !e.IsHttpsByDefault || !external.Any(o => !o.IsHttpsByDefault && o.Port == e.Port))
                 .DistinctBy(static e => (e.Port, e.PublishedPort, e.IsUdp)),
         ];
         if (published.Length > 0)
@@ -168,7 +171,8 @@ internal sealed class ServiceWriter(
     private JsonObject WriteDeployment(IResource resource, bool isExclusive)
     {
         // If another resource waits until this one has completed, it is work that ends.
-        bool isJob = services.Resources.SelectMany(static r => r.Annotations.OfType<WaitAnnotation>())
+        bool isJob = services
+            .Resources.SelectMany(static r => r.Annotations.OfType<WaitAnnotation>())
             .Any(w => w.WaitType == WaitType.WaitForCompletion && w.Resource.Name == resource.Name);
         var deployment = new JsonObject { ["replicas"] = resource.GetReplicaCount() };
         if (isJob)
@@ -179,7 +183,8 @@ internal sealed class ServiceWriter(
 
         deployment["update_config"] = new JsonObject
         {
-            ["order"] = isExclusive ? "stop-first" : "start-first", ["failure_action"] = "rollback",
+            ["order"] = isExclusive ? "stop-first" : "start-first",
+            ["failure_action"] = "rollback",
         };
         if (services.GetEndpoints(resource).Count > 0 && !isExclusive)
         {
@@ -214,7 +219,8 @@ internal static class HealthCheckWriter
     public static JsonObject? Write(IResource resource, ApplicationServices services)
     {
         // Docker has only one health check. The others would also accept a task that cannot serve requests yet.
-        EndpointProbeAnnotation? probe = resource.Annotations.OfType<EndpointProbeAnnotation>()
+        EndpointProbeAnnotation? probe = resource
+            .Annotations.OfType<EndpointProbeAnnotation>()
             .OrderBy(static p => p.Type == ProbeType.Readiness ? 0 : 1)
             .FirstOrDefault();
         if (probe is null || services.FindEndpoint(probe.EndpointReference) is not { } endpoint)

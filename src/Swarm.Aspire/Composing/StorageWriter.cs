@@ -43,7 +43,9 @@ internal sealed class StorageWriter
 
             if (mount.Type == ContainerMountType.BindMount && Directory.Exists(mount.Source))
             {
-                Warnings.Add($"{resource.Name} mounts the folder {mount.Source}, which must also exist on each node. Only files are copied to the nodes");
+                Warnings.Add(
+                    $"{resource.Name} mounts the folder {mount.Source}, which must also exist on each node. Only files are copied to the nodes"
+                );
             }
 
             isWritable |= !mount.IsReadOnly;

@@ -15,7 +15,11 @@ namespace Swarm.Aspire.Composing;
 /// <param name="variables">Collects the variables of the file.</param>
 /// <param name="cancellationToken">Cancels the reading of values.</param>
 internal sealed class ValueWriter(
-    SwarmEnvironmentResource environment, ApplicationServices services, ComposeVariables variables, CancellationToken cancellationToken)
+    SwarmEnvironmentResource environment,
+    ApplicationServices services,
+    ComposeVariables variables,
+    CancellationToken cancellationToken
+)
 {
     // This character is in no text of an application.
     private const char Mark = '\u0001';
@@ -46,20 +50,21 @@ internal sealed class ValueWriter(
     public Task<string> WriteArgumentAsync(object value) => WriteAsync(value, null, 0);
 
     // A connection string can be a part of a URL, and contain encoded values itself. So a value can have several encodings.
-    private async Task<string> WriteAsync(object? value, ISet<string>? secrets, int encodings) => value switch
-    {
-        EndpointReference endpoint => await WriteAsync(endpoint.Property(EndpointProperty.Url), secrets, encodings),
-        EndpointReferenceExpression endpoint => await WriteEndpointAsync(endpoint, secrets, encodings),
+    private async Task<string> WriteAsync(object? value, ISet<string>? secrets, int encodings) =>
+        value switch
+        {
+            EndpointReference endpoint => await WriteAsync(endpoint.Property(EndpointProperty.Url), secrets, encodings),
+            EndpointReferenceExpression endpoint => await WriteEndpointAsync(endpoint, secrets, encodings),
 
-        // A parameter can also be the connection string of a resource.
-        ParameterResource parameter => WriteParameter(parameter, secrets, encodings),
-        ConnectionStringReference reference => await WriteAsync(reference.Resource.ConnectionStringExpression, secrets, encodings),
-        IResourceWithConnectionString resource => await WriteAsync(resource.ConnectionStringExpression, secrets, encodings),
-        ReferenceExpression expression => await WriteExpressionAsync(expression, secrets, encodings),
-        IValueProvider source => variables.Add(GetLabel(source), source, encodings),
-        IFormattable formattable => WriteText(formattable.ToString(null, CultureInfo.InvariantCulture), secrets, encodings),
-        _ => WriteText(value?.ToString() ?? "", secrets, encodings),
-    };
+            // A parameter can also be the connection string of a resource.
+            ParameterResource parameter => WriteParameter(parameter, secrets, encodings),
+            ConnectionStringReference reference => await WriteAsync(reference.Resource.ConnectionStringExpression, secrets, encodings),
+            IResourceWithConnectionString resource => await WriteAsync(resource.ConnectionStringExpression, secrets, encodings),
+            ReferenceExpression expression => await WriteExpressionAsync(expression, secrets, encodings),
+            IValueProvider source => variables.Add(GetLabel(source), source, encodings),
+            IFormattable formattable => WriteText(formattable.ToString(null, CultureInfo.InvariantCulture), secrets, encodings),
+            _ => WriteText(value?.ToString() ?? "", secrets, encodings),
+        };
 
     private static string GetLabel(IValueProvider source) =>
         (source as IManifestExpressionProvider)?.ValueExpression ?? source.GetType().Name;
@@ -77,7 +82,8 @@ internal sealed class ValueWriter(
         if (secrets is null)
         {
             Warnings.Add(
-                $"{parameter.Name} is secret, but an argument contains it. Everybody who can read services can see it: use WithEnvironment");
+                $"{parameter.Name} is secret, but an argument contains it. Everybody who can read services can see it: use WithEnvironment"
+            );
             return variables.Add(parameter.Name, parameter, encodings, isSecret: true);
         }
 
@@ -99,7 +105,8 @@ internal sealed class ValueWriter(
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"a resource uses the endpoint {reference.EndpointName} of {reference.Resource.Name}, which is not deployed. "
-                + "Only projects and containers are deployed: use PublishAsDockerFile for programs");
+                    + "Only projects and containers are deployed: use PublishAsDockerFile for programs"
+            );
     }
 
     private async Task<string> WriteExpressionAsync(ReferenceExpression expression, ISet<string>? secrets, int encodings)
@@ -132,8 +139,11 @@ internal sealed class ValueWriter(
     }
 
     // Aspire has only one format, and ignores its case.
-    private static int CountEncodings(string? format) => format is null ? 0
+    private static int CountEncodings(string? format) =>
+        format is null ? 0
         : string.Equals(format, "uri", StringComparison.OrdinalIgnoreCase) ? 1
         : throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition, $"a value of the application has the unknown format \"{format}\": use uri, or no format");
+            SwarmErrorCode.FailedPrecondition,
+            $"a value of the application has the unknown format \"{format}\": use uri, or no format"
+        );
 }

@@ -16,14 +16,24 @@ internal sealed class ComposePublisher(SwarmEnvironmentResource environment, Pip
 
     // The escapes contain backslashes. So the backslash must be the first.
     private static readonly (string Character, string Escape)[] _escapes =
-        [("\\", "\\\\"), ("\"", "\\\""), ("$", "\\$"), ("\r", "\\r"), ("\n", "\\n")];
+    [
+        ("\\", "\\\\"),
+        ("\"", "\\\""),
+        ("$", "\\$"),
+        ("\r", "\\r"),
+        ("\n", "\\n"),
+    ];
 
     /// <summary>Writes the files.</summary>
     public async Task PublishAsync()
     {
         CancellationToken cancellationToken = context.CancellationToken;
         ComposeApplication application = await ComposeApplication.CreateAsync(
-            environment, context.Model, context.ExecutionContext, cancellationToken);
+            environment,
+            context.Model,
+            context.ExecutionContext,
+            cancellationToken
+        );
         foreach (string warning in application.Warnings)
         {
             context.ReportingStep.Log(LogLevel.Warning, warning);

@@ -57,7 +57,10 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
                 catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable && attempt < MaxAttempts)
                 {
                     // For example, the leader has changed. The transfer continues with the nodes that do not have the image yet.
-                    report.Log(LogLevel.Information, $"The transfer of the image of {resource.Name} was interrupted, and starts again: {e.Message}");
+                    report.Log(
+                        LogLevel.Information,
+                        $"The transfer of the image of {resource.Name} was interrupted, and starts again: {e.Message}"
+                    );
                     await Task.Delay(RetryDelay, TimeProvider.System, cancellationToken);
                 }
             }
@@ -112,9 +115,12 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
         }
 
         _delivered.Add(name);
-        return failed < nodes ? name : throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition,
-            nodes == 0 ? "no node of the cluster runs containers" : $"no node has received the image {name}");
+        return failed < nodes
+            ? name
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                nodes == 0 ? "no node of the cluster runs containers" : $"no node has received the image {name}"
+            );
     }
 
     private async Task RemoveOldAsync(string delivered, CancellationToken cancellationToken)
@@ -122,8 +128,8 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
         string repository = delivered[..^(TagLength + 1)];
         await foreach (NodeImagesResult node in client.Images.ListAsync(repository, cancellationToken: cancellationToken))
         {
-            IEnumerable<string> old = node.Images
-                .OrderByDescending(static i => i.CreatedAt?.ToDateTimeOffset() ?? default)
+            IEnumerable<string> old = node
+                .Images.OrderByDescending(static i => i.CreatedAt?.ToDateTimeOffset() ?? default)
                 .SelectMany(static i => i.Names)
                 .Where(n => n != delivered && n.StartsWith(repository + ":", StringComparison.Ordinal))
                 .Skip(KeptImages - 1);

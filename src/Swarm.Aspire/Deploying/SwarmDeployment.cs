@@ -25,11 +25,19 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
     {
         CancellationToken cancellationToken = context.CancellationToken;
         ComposeApplication application = await ComposeApplication.CreateAsync(
-            environment, context.Model, context.ExecutionContext, cancellationToken);
+            environment,
+            context.Model,
+            context.ExecutionContext,
+            cancellationToken
+        );
         await using SwarmClient client = environment.Options.Connect();
         var images = new ImageDelivery(client, environment.StackName, context.ReportingStep);
         Dictionary<string, string> values = await ReadValuesAsync(application, images, cancellationToken);
-        Stack stack = ComposeFile.Parse(environment.StackName, application.Text, new ComposeOptions { Variables = values, VariableFiles = [] });
+        Stack stack = ComposeFile.Parse(
+            environment.StackName,
+            application.Text,
+            new ComposeOptions { Variables = values, VariableFiles = [] }
+        );
         Warn(application.Warnings);
         Warn(stack.Warnings.Select(static w => w.ToString()));
 
@@ -43,26 +51,33 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         };
         IReadOnlyList<Secret> secrets = await client.Secrets.ListAsync(cancellationToken: cancellationToken);
         HashSet<string> existing = [.. secrets.Select(static s => DataVersion.Of(s.Spec.Annotations).Name)];
-        options.KeptSecrets.UnionWith(GeneratedSecrets.Find(
-            application, context.Services.GetRequiredService<IConfiguration>(), existing, environment.StackName + "_"));
+        options.KeptSecrets.UnionWith(
+            GeneratedSecrets.Find(application, context.Services.GetRequiredService<IConfiguration>(), existing, environment.StackName + "_")
+        );
         StackDeployment deployment = await client.DeployStackAsync(stack, options, cancellationToken);
         Warn(deployment.Warnings);
         await deployment.WaitAsync(
-            new ServiceWaitOptions { Timeout = environment.Options.Timeout }, new ReasonReporter(context.ReportingStep), cancellationToken);
+            new ServiceWaitOptions { Timeout = environment.Options.Timeout },
+            new ReasonReporter(context.ReportingStep),
+            cancellationToken
+        );
         Warn(deployment.Remaining.Count == 0 ? [] : await client.PruneStackAsync(stack, options.Progress, cancellationToken));
         await images.RemoveOldAsync(cancellationToken);
         await SummarizeAsync(client, deployment, cancellationToken);
     }
 
     private async Task<Dictionary<string, string>> ReadValuesAsync(
-        ComposeApplication application, ImageDelivery images, CancellationToken cancellationToken)
+        ComposeApplication application,
+        ImageDelivery images,
+        CancellationToken cancellationToken
+    )
     {
         var values = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (ComposeVariable variable in application.Variables)
         {
-            values[variable.Name] = await (variable.Image is { } resource
-                ? GetImageAsync(resource, images, cancellationToken)
-                : variable.ReadAsync(cancellationToken))
+            values[variable.Name] = await (
+                variable.Image is { } resource ? GetImageAsync(resource, images, cancellationToken) : variable.ReadAsync(cancellationToken)
+            )
                 ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{variable.Description} has no value");
         }
 
@@ -93,7 +108,12 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
                 .Where(static p => p.PublishedPort > 0)
                 .Select(p => $"{host}:{p.PublishedPort.ToString(CultureInfo.InvariantCulture)}");
             string text = string.Join(", ", addresses);
-            context.Summary.Add(service.Spec.Annotations.Name, text.Length > 0 ? text : service.IsJob() ? "has completed" : "runs");
+            context.Summary.Add(
+                service.Spec.Annotations.Name,
+                text.Length > 0 ? text
+                    : service.IsJob() ? "has completed"
+                    : "runs"
+            );
         }
     }
 
@@ -114,7 +134,11 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         {
             lock (_last)
             {
-                if (value.Phase != ServicePhase.Converged && value.Reason.Length > 0 && value.Reason != _last.GetValueOrDefault(value.ServiceId))
+                if (
+                    value.Phase != ServicePhase.Converged
+                    && value.Reason.Length > 0
+                    && value.Reason != _last.GetValueOrDefault(value.ServiceId)
+                )
                 {
                     _last[value.ServiceId] = value.Reason;
                     step.Log(LogLevel.Information, $"Waiting for {value.Name}: {value.Reason}");
@@ -146,8 +170,15 @@ internal static class GeneratedSecrets
     /// new one.
     /// </remarks>
     public static IEnumerable<string> Find(
-        ComposeApplication application, IConfiguration configuration, IReadOnlySet<string> existing, string prefix) => application.Variables
-            .Where(v => v.Source is ParameterResource { Default: GenerateParameterDefault } p && !IsSetByUser(p.Name, configuration))
+        ComposeApplication application,
+        IConfiguration configuration,
+        IReadOnlySet<string> existing,
+        string prefix
+    ) =>
+        application
+            .Variables.Where(v =>
+                v.Source is ParameterResource { Default: GenerateParameterDefault } p && !IsSetByUser(p.Name, configuration)
+            )
             .GroupBy(static v => v.Source)
             .Where(static forms => !forms.Any(static v => v.IsInText))
             .Select(forms => application.Secrets.Where(s => forms.Any(v => v.Name == s.Value)).Select(s => prefix + s.Key).ToArray())
@@ -156,6 +187,9 @@ internal static class GeneratedSecrets
 
     // Aspire adds the values that it has stored as a stream. Users have files, variables and arguments.
     private static bool IsSetByUser(string parameter, IConfiguration configuration) =>
-        configuration is IConfigurationRoot root && root.Providers.Any(p => p is not JsonStreamConfigurationProvider
-            && (p.TryGet($"Parameters:{parameter}", out _) || p.TryGet($"Parameters:{parameter.Replace('-', '_')}", out _)));
+        configuration is IConfigurationRoot root
+        && root.Providers.Any(p =>
+            p is not JsonStreamConfigurationProvider
+            && (p.TryGet($"Parameters:{parameter}", out _) || p.TryGet($"Parameters:{parameter.Replace('-', '_')}", out _))
+        );
 }

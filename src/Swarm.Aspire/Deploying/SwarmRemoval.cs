@@ -21,7 +21,8 @@ internal sealed class SwarmRemoval(SwarmEnvironmentResource environment, Pipelin
         IReadOnlyList<StackChange> removed = await client.RemoveStackAsync(
             environment.StackName,
             new ServiceWaitOptions { Timeout = environment.Options.Timeout },
-            cancellationToken: context.CancellationToken);
+            cancellationToken: context.CancellationToken
+        );
         context.Summary.Add(environment.StackName, removed.Count == 0 ? "was not deployed" : "removed");
     }
 
@@ -48,7 +49,8 @@ internal sealed class SwarmRemoval(SwarmEnvironmentResource environment, Pipelin
                 SecondaryButtonText = "Cancel",
                 ShowSecondaryButton = true,
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
         if (answer.Canceled || !answer.Data)
         {
             throw new OperationCanceledException("The user did not confirm the removal.");

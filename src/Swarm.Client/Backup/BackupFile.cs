@@ -65,7 +65,8 @@ public static class BackupFile
             reader.IsEncrypted,
             reader.Position,
             [.. Kinds.Select((kind, i) => KeyValuePair.Create(kind.Name, counts[i])).Where(static c => c.Value > 0)],
-            nodes);
+            nodes
+        );
     }
 
     private static readonly (string Name, Func<StoreSnapshot, int> Count)[] Kinds =

@@ -50,7 +50,8 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         if (_check.End is not null)
         {
             byte[] more = new byte[1];
-            return await stream.ReadAsync(more, cancellationToken) == 0 ? null
+            return await stream.ReadAsync(more, cancellationToken) == 0
+                ? null
                 : throw Damaged(Position, "the file contains data after the end of the backup");
         }
 
@@ -69,7 +70,9 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         BackupPart part = Parse(Decrypt(frame, associatedData), at);
         string? problem = _check.Check(part, out StoreSnapshot? slice);
         Slice = slice;
-        return problem is null ? part : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot use the backup {name}: {problem}");
+        return problem is null
+            ? part
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot use the backup {name}: {problem}");
     }
 
     public void Dispose()
@@ -98,7 +101,8 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the backup {name} has format version {version}, but this program supports only version 1. Use a newer program.");
+                $"the backup {name} has format version {version}, but this program supports only version 1. Use a newer program."
+            );
         }
 
         await CheckHashAsync(preamble, 0, cancellationToken);
@@ -107,14 +111,16 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"the backup {name} is encrypted. Set its key (--key-file, in C#: RestoreBackupOptions.Key).");
+                $"the backup {name} is encrypted. Set its key (--key-file, in C#: RestoreBackupOptions.Key)."
+            );
         }
 
         if (!IsEncrypted && key is not null)
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"the backup {name} is not encrypted, but you set a key. If this is correct, remove the key (--key-file).");
+                $"the backup {name} is not encrypted, but you set a key. If this is correct, remove the key (--key-file)."
+            );
         }
 
         if (IsEncrypted)
@@ -170,11 +176,15 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         return read == count ? bytes : throw (Position == at ? Incomplete() : Damaged(at, "the file ends in the middle of a part"));
     }
 
-    private SwarmException Incomplete() => new(
-        SwarmErrorCode.InvalidArgument,
-        $"the backup {name} is incomplete: it ends after {Position.ToString(CultureInfo.InvariantCulture)} bytes. Use another backup.");
+    private SwarmException Incomplete() =>
+        new(
+            SwarmErrorCode.InvalidArgument,
+            $"the backup {name} is incomplete: it ends after {Position.ToString(CultureInfo.InvariantCulture)} bytes. Use another backup."
+        );
 
-    private SwarmException Damaged(long at, string what) => new(
-        SwarmErrorCode.InvalidArgument,
-        $"the backup {name} is damaged in the part at byte {at.ToString(CultureInfo.InvariantCulture)}: {what}. Use another backup.");
+    private SwarmException Damaged(long at, string what) =>
+        new(
+            SwarmErrorCode.InvalidArgument,
+            $"the backup {name} is damaged in the part at byte {at.ToString(CultureInfo.InvariantCulture)}: {what}. Use another backup."
+        );
 }

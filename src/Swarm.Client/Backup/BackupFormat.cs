@@ -43,10 +43,12 @@ internal static class BackupFormat
     public static uint VersionOf(ReadOnlySpan<byte> preamble) => BinaryPrimitives.ReadUInt32LittleEndian(preamble[8..]);
 
     /// <summary>Gets whether the file is encrypted, its salt and the number of rounds.</summary>
-    public static (bool IsSealed, byte[] Salt, int Rounds) ReadEncryptionHeader(ReadOnlySpan<byte> preamble) => (
-        (BinaryPrimitives.ReadUInt32LittleEndian(preamble[12..]) & EncryptedFlag) != 0,
-        preamble.Slice(16, SaltBytes).ToArray(),
-        BinaryPrimitives.ReadInt32LittleEndian(preamble[32..]));
+    public static (bool IsSealed, byte[] Salt, int Rounds) ReadEncryptionHeader(ReadOnlySpan<byte> preamble) =>
+        (
+            (BinaryPrimitives.ReadUInt32LittleEndian(preamble[12..]) & EncryptedFlag) != 0,
+            preamble.Slice(16, SaltBytes).ToArray(),
+            BinaryPrimitives.ReadInt32LittleEndian(preamble[32..])
+        );
 
     /// <summary>Checks whether this program supports a version.</summary>
     public static bool IsKnown(uint version) => version == Version;

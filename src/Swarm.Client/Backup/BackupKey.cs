@@ -32,7 +32,8 @@ public sealed class BackupKey
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the key for a backup has {_text.Length} bytes, but it must have {MinBytes} to {MaxBytes}. Create a key with: openssl rand -base64 32");
+                $"the key for a backup has {_text.Length} bytes, but it must have {MinBytes} to {MaxBytes}. Create a key with: openssl rand -base64 32"
+            );
         }
     }
 

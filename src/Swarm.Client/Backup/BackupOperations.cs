@@ -31,7 +31,11 @@ public sealed class BackupOperations
     /// AlreadyExists: the file already exists, or it can belong to another cluster. ResourceExhausted: the file cannot be written.
     /// Unimplemented: the manager does not support backups. Other codes: the call failed. No file remains.
     /// </exception>
-    public async Task<BackupSummary> SaveAsync(string path, SaveBackupOptions? options = null, CancellationToken cancellationToken = default)
+    public async Task<BackupSummary> SaveAsync(
+        string path,
+        SaveBackupOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new SaveBackupOptions();
@@ -78,7 +82,11 @@ public sealed class BackupOperations
     /// <see cref="BackupFile.CheckAsync(string, BackupKey?, CancellationToken)"/>. Other codes: the call failed. Nothing was restored
     /// unless the message says so.
     /// </exception>
-    public async Task<RestoreSummary> RestoreAsync(string path, RestoreBackupOptions? options = null, CancellationToken cancellationToken = default)
+    public async Task<RestoreSummary> RestoreAsync(
+        string path,
+        RestoreBackupOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         options ??= new RestoreBackupOptions();
@@ -99,7 +107,10 @@ public sealed class BackupOperations
         catch (RpcException e)
         {
             throw Explain(
-                e, "The manager may still complete the restore. Check the services, then restore again: existing objects are kept.", cancellationToken);
+                e,
+                "The manager may still complete the restore. Check the services, then restore again: existing objects are kept.",
+                cancellationToken
+            );
         }
     }
 
@@ -114,12 +125,17 @@ public sealed class BackupOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{path} already exists. Use another name, or replace the file (--force, in C#: SaveBackupOptions.Overwrite).");
+                $"{path} already exists. Use another name, or replace the file (--force, in C#: SaveBackupOptions.Overwrite)."
+            );
         }
     }
 
     private static async Task RequireSameClusterAsync(
-        string path, BackupSummary created, SaveBackupOptions options, CancellationToken cancellationToken)
+        string path,
+        BackupSummary created,
+        SaveBackupOptions options,
+        CancellationToken cancellationToken
+    )
     {
         const string Advice = "Use another name, or replace the file (--other-cluster, in C#: SaveBackupOptions.OverwriteOtherCluster).";
         if (options.OverwriteOtherCluster || new FileInfo(path) is not { Exists: true, Length: > 0 })
@@ -140,13 +156,18 @@ public sealed class BackupOperations
         catch (SwarmException e)
         {
             throw new SwarmException(
-                SwarmErrorCode.AlreadyExists, $"{path} can be the backup of another cluster: {e.Message.TrimEnd('.')}. {Advice}", e);
+                SwarmErrorCode.AlreadyExists,
+                $"{path} can be the backup of another cluster: {e.Message.TrimEnd('.')}. {Advice}",
+                e
+            );
         }
 
         if (other != created.ClusterId)
         {
             throw new SwarmException(
-                SwarmErrorCode.AlreadyExists, $"{path} is the backup of cluster {other}, but this is cluster {created.ClusterId}. {Advice}");
+                SwarmErrorCode.AlreadyExists,
+                $"{path} is the backup of cluster {other}, but this is cluster {created.ClusterId}. {Advice}"
+            );
         }
     }
 
@@ -191,7 +212,10 @@ public sealed class BackupOperations
 
         if (!writer.IsComplete)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "the manager stopped in the middle of the backup. No file was written. Try again.");
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                "the manager stopped in the middle of the backup. No file was written. Try again."
+            );
         }
     }
 
@@ -209,7 +233,12 @@ public sealed class BackupOperations
 
     // Returns false if the server has already responded. The rest of the backup is then not needed.
     private static async Task<bool> SendAsync(
-        IClientStreamWriter<RestoreRequest> requests, FileStream file, string path, RestoreBackupOptions options, CancellationToken cancellationToken)
+        IClientStreamWriter<RestoreRequest> requests,
+        FileStream file,
+        string path,
+        RestoreBackupOptions options,
+        CancellationToken cancellationToken
+    )
     {
         using var reader = new BackupFileReader(file, path, options.Key);
         var request = new RestoreRequest { Settings = new RestoreSettings { Merge = options.Merge } };
@@ -241,8 +270,11 @@ public sealed class BackupOperations
         return error.Code switch
         {
             SwarmErrorCode.Unimplemented => new SwarmException(SwarmErrorCode.Unimplemented, NoBackups, e),
-            SwarmErrorCode.Unavailable or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Aborted =>
-                new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {outcome}", e),
+            SwarmErrorCode.Unavailable or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Aborted => new SwarmException(
+                error.Code,
+                $"{error.Message.TrimEnd('.')}. {outcome}",
+                e
+            ),
             _ => error,
         };
     }

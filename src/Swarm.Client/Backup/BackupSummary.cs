@@ -23,4 +23,5 @@ public sealed record BackupSummary(
     bool IsEncrypted,
     long Bytes,
     IReadOnlyList<KeyValuePair<string, int>> Counts,
-    IReadOnlyList<Node> Nodes);
+    IReadOnlyList<Node> Nodes
+);

@@ -60,7 +60,10 @@ public sealed class ClientFile
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new SwarmException(
-                SwarmErrorCode.NotFound, $"cannot read the client file {path}: {FileProblem.Explain(path, e).TrimEnd('.')}. {HowToGetOne}", e);
+                SwarmErrorCode.NotFound,
+                $"cannot read the client file {path}: {FileProblem.Explain(path, e).TrimEnd('.')}. {HowToGetOne}",
+                e
+            );
         }
 
         return Read(text, path);
@@ -114,7 +117,10 @@ public sealed class ClientFile
         catch (SwarmException e)
         {
             throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"{source} is not a valid client file: {e.Message.TrimEnd('.')}. {HowToGetOne}", e);
+                SwarmErrorCode.InvalidArgument,
+                $"{source} is not a valid client file: {e.Message.TrimEnd('.')}. {HowToGetOne}",
+                e
+            );
         }
     }
 
@@ -148,6 +154,8 @@ internal static class ManagerAddresses
         return all.Length > 0
             ? all
             : throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, "there is no address of a manager. Use HOST:PORT, for example 192.168.0.10:4242.");
+                SwarmErrorCode.InvalidArgument,
+                "there is no address of a manager. Use HOST:PORT, for example 192.168.0.10:4242."
+            );
     }
 }

@@ -50,8 +50,11 @@ internal static class ClientFileFormat
     {
         using JsonDocument json = Parse(text);
         JsonElement root = json.RootElement;
-        if (root.ValueKind != JsonValueKind.Object || !root.TryGetProperty("version", out JsonElement version)
-            || version.ValueKind != JsonValueKind.Number)
+        if (
+            root.ValueKind != JsonValueKind.Object
+            || !root.TryGetProperty("version", out JsonElement version)
+            || version.ValueKind != JsonValueKind.Number
+        )
         {
             throw Invalid("it has no format version");
         }

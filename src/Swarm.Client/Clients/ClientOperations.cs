@@ -30,12 +30,21 @@ public sealed class ClientOperations
     /// does not support clients. Other codes: the call failed.
     /// </exception>
     public async Task<ClientFile> CreateAsync(
-        string name, bool isReadOnly = false, TimeSpan? validity = null, CancellationToken cancellationToken = default)
+        string name,
+        bool isReadOnly = false,
+        TimeSpan? validity = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(name);
         CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         CertificateKeyPair key = issuer.CreateRequest();
-        var request = new CreateClientRequest { Name = name, ReadOnly = isReadOnly, Csr = key.CertificatePem };
+        var request = new CreateClientRequest
+        {
+            Name = name,
+            ReadOnly = isReadOnly,
+            Csr = key.CertificatePem,
+        };
         if (validity is { } time)
         {
             request.Validity = Duration.FromTimeSpan(time);
@@ -61,8 +70,9 @@ public sealed class ClientOperations
     public async Task<ClientInfo> RevokeAsync(string client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return (await CallAsync(
-            _calls.Clients.RevokeAsync(new RevokeClientRequest { Client = client }, cancellationToken: cancellationToken))).Client;
+        return (
+            await CallAsync(_calls.Clients.RevokeAsync(new RevokeClientRequest { Client = client }, cancellationToken: cancellationToken))
+        ).Client;
     }
 
     private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader does not support clients");

@@ -14,9 +14,7 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     private static readonly TimeSpan _rootInterval = TimeSpan.FromSeconds(1);
 
     internal ClusterOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Cluster)
-    {
-    }
+        : base(calls, ObjectKind.Cluster) { }
 
     /// <summary>
     /// Changes the spec of the cluster. If another client changes the cluster at the same time, the method reads it again and retries, up
@@ -29,12 +27,28 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <returns>The cluster as stored, without its keys.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
     public Task<Cluster> UpdateAsync(
-        string id, Action<ClusterSpec> change, KeyRotation? rotation = null, CancellationToken cancellationToken = default) =>
-        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
-        {
-            var request = new UpdateClusterRequest { ClusterId = id, ClusterVersion = stored.Meta.Version, Spec = spec, Rotation = rotation ?? new() };
-            return (await CallAsync(Control.UpdateClusterAsync(request, cancellationToken: cancellationToken))).Cluster;
-        }, cancellationToken);
+        string id,
+        Action<ClusterSpec> change,
+        KeyRotation? rotation = null,
+        CancellationToken cancellationToken = default
+    ) =>
+        ChangeAsync(
+            id,
+            static stored => stored.Spec,
+            change,
+            async (stored, spec) =>
+            {
+                var request = new UpdateClusterRequest
+                {
+                    ClusterId = id,
+                    ClusterVersion = stored.Meta.Version,
+                    Spec = spec,
+                    Rotation = rotation ?? new(),
+                };
+                return (await CallAsync(Control.UpdateClusterAsync(request, cancellationToken: cancellationToken))).Cluster;
+            },
+            cancellationToken
+        );
 
     /// <summary>
     /// Waits until the cluster has changed its root certificate. A change starts with an update of <c>CaConfig</c> in the spec. Returns
@@ -46,14 +60,19 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <returns>The cluster with the new root certificate and the new join tokens.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
     public async Task<Cluster> WaitForRootAsync(
-        string id, IProgress<RootRotationProgress>? progress = null, CancellationToken cancellationToken = default)
+        string id,
+        IProgress<RootRotationProgress>? progress = null,
+        CancellationToken cancellationToken = default
+    )
     {
         var nodes = new NodeOperations(Calls);
         while (true)
         {
             Cluster cluster = await GetAsync(id, cancellationToken);
-            if (RootRotationProgress.Of(
-                OperatingSystemCertificateIssuer.Instance, cluster, await nodes.ListAsync(null, cancellationToken)) is not { } current)
+            if (
+                RootRotationProgress.Of(OperatingSystemCertificateIssuer.Instance, cluster, await nodes.ListAsync(null, cancellationToken))
+                is not { } current
+            )
             {
                 return cluster;
             }
@@ -70,7 +89,8 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     public async Task<UnlockKey?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
     {
         GetUnlockKeyResponse answer = await CallAsync(
-            Calls.Ca.GetUnlockKeyAsync(new GetUnlockKeyRequest(), cancellationToken: cancellationToken));
+            Calls.Ca.GetUnlockKeyAsync(new GetUnlockKeyRequest(), cancellationToken: cancellationToken)
+        );
         return answer.UnlockKey.IsEmpty ? null : UnlockKey.FromBytes(answer.UnlockKey.Span);
     }
 
@@ -83,8 +103,9 @@ public sealed class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">No manager was reachable for too long, or the call failed.</exception>
     public IAsyncEnumerable<ObjectChange<Cluster>> WatchAsync(
-        ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(reference: null, namePrefix: null, options, cancellationToken);
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(reference: null, namePrefix: null, options, cancellationToken);
 
     private protected override async Task<Cluster> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetClusterAsync(new() { ClusterId = id }, cancellationToken: cancellationToken))).Cluster;

@@ -66,14 +66,19 @@ public static class ComposeFile
     /// <summary>Prepares a value without variables for a reader that replaces variables.</summary>
     /// <param name="node">The value.</param>
     /// <returns>The value with <c>$$</c> for each dollar sign in its texts.</returns>
-    internal static ComposeNode EscapeDollars(ComposeNode node) => node switch
-    {
-        ComposeMap map => map.With([.. map.Entries.Select(static e => e with { Value = EscapeDollars(e.Value) })]),
-        ComposeList list => new ComposeList(list.At, [.. list.Items.Select(EscapeDollars)], list.Merge),
-        ComposeScalar scalar when scalar.Text.Contains('$', StringComparison.Ordinal) => new ComposeScalar(
-            scalar.At, scalar.Text.Replace("$", "$$", StringComparison.Ordinal), scalar.IsQuoted, scalar.Merge),
-        _ => node,
-    };
+    internal static ComposeNode EscapeDollars(ComposeNode node) =>
+        node switch
+        {
+            ComposeMap map => map.With([.. map.Entries.Select(static e => e with { Value = EscapeDollars(e.Value) })]),
+            ComposeList list => new ComposeList(list.At, [.. list.Items.Select(EscapeDollars)], list.Merge),
+            ComposeScalar scalar when scalar.Text.Contains('$', StringComparison.Ordinal) => new ComposeScalar(
+                scalar.At,
+                scalar.Text.Replace("$", "$$", StringComparison.Ordinal),
+                scalar.IsQuoted,
+                scalar.Merge
+            ),
+            _ => node,
+        };
 
     private static string[] Check(IEnumerable<string> paths, ComposeOptions options)
     {

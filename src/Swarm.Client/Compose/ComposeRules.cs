@@ -18,10 +18,17 @@ public static class ComposeRules
 
     /// <summary>The size of a file is limited. Arguments: the place, the maximum number of values, and the maximum number of levels.</summary>
     public static readonly SpecRule Size = new(
-        "compose-size", InvalidArgument, "{0}: the file is too large: a file can have {1} values and {2} levels");
+        "compose-size",
+        InvalidArgument,
+        "{0}: the file is too large: a file can have {1} values and {2} levels"
+    );
 
     /// <summary>A mapping has each key only once. Arguments: the place.</summary>
-    public static readonly SpecRule RepeatedKey = new("compose-repeated-key", InvalidArgument, "{0} is already in this mapping: remove one of the keys");
+    public static readonly SpecRule RepeatedKey = new(
+        "compose-repeated-key",
+        InvalidArgument,
+        "{0} is already in this mapping: remove one of the keys"
+    );
 
     /// <summary>All keys are known. Arguments: the place of the first unknown key, and what to do.</summary>
     public static readonly SpecRule UnknownKey = new("compose-unknown-key", InvalidArgument, "{0} is not a key of Compose files{1}");
@@ -36,18 +43,25 @@ public static class ComposeRules
     public static readonly SpecRule Template = new(
         "compose-template",
         InvalidArgument,
-        "{0}: there is no valid variable in \"{1}\": use ${{NAME}} for a variable, or $$ for a dollar sign");
+        "{0}: there is no valid variable in \"{1}\": use ${{NAME}} for a variable, or $$ for a dollar sign"
+    );
 
     /// <summary>A required variable has a value. Arguments: the place, the variable, and the text of the file for this error.</summary>
     public static readonly SpecRule Variable = new("compose-variable", InvalidArgument, "{0}: the variable {1} needs a value{2}");
 
     /// <summary>A service uses only objects of the same file. Arguments: the place, the kind of the object, and its key.</summary>
     public static readonly SpecRule Undefined = new(
-        "compose-undefined", InvalidArgument, "{0}: there is no {1} \"{2}\": add it to the section {1}s of the file");
+        "compose-undefined",
+        InvalidArgument,
+        "{0}: there is no {1} \"{2}\": add it to the section {1}s of the file"
+    );
 
     /// <summary>The name of a stack is valid. Arguments: the name.</summary>
     public static readonly SpecRule StackName = new(
-        "compose-stack-name", InvalidArgument, "\"{0}\" is not a name for a stack: use letters, digits, '-' and '_'");
+        "compose-stack-name",
+        InvalidArgument,
+        "\"{0}\" is not a name for a stack: use letters, digits, '-' and '_'"
+    );
 
     /// <summary>Files and services do not need themselves. Arguments: the place, and the names in a circle.</summary>
     public static readonly SpecRule Circle = new("compose-circle", InvalidArgument, "{0}: these need each other: {1}");

@@ -38,9 +38,15 @@ public sealed class Stack
     /// <summary>Creates a copy with other services.</summary>
     /// <param name="services">The services.</param>
     /// <returns>The copy. It shares the other specs.</returns>
-    internal Stack WithServices(IReadOnlyList<ServiceSpec> services) => new(Name)
-    {
-        Networks = Networks, Secrets = Secrets, Configs = Configs, Services = services, External = External, DefinedNetworks = DefinedNetworks,
-        Warnings = Warnings,
-    };
+    internal Stack WithServices(IReadOnlyList<ServiceSpec> services) =>
+        new(Name)
+        {
+            Networks = Networks,
+            Secrets = Secrets,
+            Configs = Configs,
+            Services = services,
+            External = External,
+            DefinedNetworks = DefinedNetworks,
+            Warnings = Warnings,
+        };
 }

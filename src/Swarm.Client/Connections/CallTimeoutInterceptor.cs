@@ -10,13 +10,23 @@ namespace Swarm.Client;
 internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         CallOptions options = context.Options.WithDeadline((time.GetUtcNow() + limit).UtcDateTime);
         AsyncUnaryCall<TResponse> call = continuation(
-            request, new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host, options));
+            request,
+            new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host, options)
+        );
         return new AsyncUnaryCall<TResponse>(
-            ExplainAsync(call.ResponseAsync), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+            ExplainAsync(call.ResponseAsync),
+            call.ResponseHeadersAsync,
+            call.GetStatus,
+            call.GetTrailers,
+            call.Dispose
+        );
     }
 
     // The transport reports only two words for this error.
@@ -28,10 +38,13 @@ internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) 
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            throw new RpcException(new Status(
-                StatusCode.DeadlineExceeded,
-                $"the manager did not respond within {limit.TotalSeconds:0.#} s. Check its log. Your change may already be applied.",
-                e));
+            throw new RpcException(
+                new Status(
+                    StatusCode.DeadlineExceeded,
+                    $"the manager did not respond within {limit.TotalSeconds:0.#} s. Check its log. Your change may already be applied.",
+                    e
+                )
+            );
         }
     }
 }

@@ -10,7 +10,10 @@ namespace Swarm.Client;
 internal sealed class EarlierStateInterceptor(Action<DateTimeOffset>? onEarlierState) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         if (!Failover.IsRead(context.Method))
         {
@@ -19,7 +22,9 @@ internal sealed class EarlierStateInterceptor(Action<DateTimeOffset>? onEarlierS
 
         CallOptions options = context.Options.WithHeaders(EarlierState.Accept(context.Options.Headers));
         AsyncUnaryCall<TResponse> call = continuation(
-            request, new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host, options));
+            request,
+            new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host, options)
+        );
         return new AsyncUnaryCall<TResponse>(ReadAsync(call), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
     }
 

@@ -15,15 +15,17 @@ internal static class Failover
     /// <summary>Checks whether the next manager can execute a call that failed on this manager.</summary>
     /// <param name="error">The error of this manager.</param>
     /// <param name="isRead">True if the call only reads.</param>
-    public static bool CanRepeat(RpcException error, bool isRead) => RpcErrors.WasNotSent(error) || GetCode(error) switch
-    {
-        SwarmErrorCode.NotLeader => true,
+    public static bool CanRepeat(RpcException error, bool isRead) =>
+        RpcErrors.WasNotSent(error)
+        || GetCode(error) switch
+        {
+            SwarmErrorCode.NotLeader => true,
 
-        // The manager rejected the certificate in the handshake. Another manager can have the correct time or the correct root certificate.
-        SwarmErrorCode.Unauthenticated => RpcErrors.IsTransportError(error),
-        SwarmErrorCode.Unavailable => isRead,
-        _ => false,
-    };
+            // The manager rejected the certificate in the handshake. Another manager can have the correct time or the correct root certificate.
+            SwarmErrorCode.Unauthenticated => RpcErrors.IsTransportError(error),
+            SwarmErrorCode.Unavailable => isRead,
+            _ => false,
+        };
 
     /// <summary>Checks whether later calls must start with another manager.</summary>
     public static bool IsManagerLost(RpcException error) =>
@@ -42,7 +44,10 @@ internal static class Failover
         RpcException shown = errors.FirstOrDefault(static e => GetCode(e) == SwarmErrorCode.Unauthenticated) ?? errors[^1];
         SwarmException cause = RpcErrors.ToSwarmException(shown);
         var all = new SwarmException(
-            cause.Code, $"none of the {errors.Count} managers accepted the call. One of the errors: {cause.Message}", cause);
+            cause.Code,
+            $"none of the {errors.Count} managers accepted the call. One of the errors: {cause.Message}",
+            cause
+        );
         return new RpcException(new Status(RpcErrors.ToStatusCode(all.Code), all.Message, all));
     }
 
@@ -53,22 +58,35 @@ internal static class Failover
 internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
         using AsyncUnaryCall<TResponse> call = AsyncUnaryCall(method, host, options, request);
         return call.ResponseAsync.GetAwaiter().GetResult();
     }
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
-        var call = new FailoverCall<TResponse>(
-            cluster, Failover.IsRead(method), invoker => invoker.AsyncUnaryCall(method, host, options, request));
+        var call = new FailoverCall<TResponse>(cluster, Failover.IsRead(method), invoker =>
+            invoker.AsyncUnaryCall(method, host, options, request)
+        );
         return new AsyncUnaryCall<TResponse>(call.RunAsync(), call.Headers, call.GetStatus, call.GetTrailers, call.Dispose);
     }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
         var stream = new FailoverStream<TResponse>(cluster, invoker => invoker.AsyncServerStreamingCall(method, host, options, request));
         return new AsyncServerStreamingCall<TResponse>(stream, stream.Headers, stream.GetStatus, stream.GetTrailers, stream.Dispose);
@@ -76,10 +94,14 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
 
     // The requests cannot be read again, so these calls use only the current manager.
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
-        cluster.Connect(cluster.GetOrder()[0]).AsyncClientStreamingCall(method, host, options);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => cluster.Connect(cluster.GetOrder()[0]).AsyncClientStreamingCall(method, host, options);
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
-        cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
 }

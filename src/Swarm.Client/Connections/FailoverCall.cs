@@ -8,8 +8,8 @@ namespace Swarm.Client;
 /// <param name="cluster">The connections to the managers.</param>
 /// <param name="isRead">True if the call only reads.</param>
 /// <param name="start">Starts the call on one manager.</param>
-internal sealed class FailoverCall<TResponse>(
-    ClusterConnection cluster, bool isRead, Func<CallInvoker, AsyncUnaryCall<TResponse>> start) : IDisposable
+internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool isRead, Func<CallInvoker, AsyncUnaryCall<TResponse>> start)
+    : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Metadata> _headers = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -20,7 +20,8 @@ internal static class EventDescriber
         ObjectChange<IStoreObject> change,
         IReadOnlyDictionary<string, string> nodes,
         IReadOnlyDictionary<string, Service> services,
-        DateTimeOffset now)
+        DateTimeOffset now
+    )
     {
         if (change.Kind == ObjectChangeKind.Existing)
         {
@@ -101,7 +102,10 @@ internal static class EventDescriber
         if (!Equals(old.Spec, service.Spec))
         {
             bool hasScaled = Equals(old.SpecVersion, service.SpecVersion) && ScaledReplicas.FindRange(service.Spec) is not null;
-            yield return ("update", hasScaled ? $"has scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec");
+            yield return (
+                "update",
+                hasScaled ? $"has scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec"
+            );
         }
 
         UpdateState state = service.UpdateStatus?.State ?? UpdateState.Unknown;

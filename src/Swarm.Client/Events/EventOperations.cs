@@ -10,7 +10,13 @@ public sealed class EventOperations
 {
     private static readonly ObjectKind[] _kinds =
     [
-        ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Network, ObjectKind.Volume, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Service,
+        ObjectKind.Cluster,
+        ObjectKind.Node,
+        ObjectKind.Network,
+        ObjectKind.Volume,
+        ObjectKind.Secret,
+        ObjectKind.Config,
+        ObjectKind.Service,
         ObjectKind.Task,
     ];
 
@@ -37,14 +43,18 @@ public sealed class EventOperations
     /// No manager was reachable for too long, or the client does not have the permission.
     /// </exception>
     public async IAsyncEnumerable<ClusterEvent> WatchAsync(
-        ObjectWatchOptions? options = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        ObjectWatchOptions? options = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         options ??= new ObjectWatchOptions();
 
         // The names of tasks need the existing nodes and services.
         var watch = new ObjectWatchOptions
         {
-            IncludeExisting = true, ReconnectTimeout = options.ReconnectTimeout, ExistingReported = options.ExistingReported,
+            IncludeExisting = true,
+            ReconnectTimeout = options.ReconnectTimeout,
+            ExistingReported = options.ExistingReported,
         };
         var nodes = new Dictionary<string, string>(StringComparer.Ordinal);
         var services = new Dictionary<string, Service>(StringComparer.Ordinal);
@@ -76,14 +86,14 @@ public sealed class EventOperations
         Task.FromResult(new WatchScope<IStoreObject>(ObjectKind.Service, [], ListAsync) { Kinds = _kinds });
 
     private async Task<IReadOnlyList<IStoreObject>> ListAsync(CancellationToken cancellationToken) =>
-    [
-        .. await _client.Clusters.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Nodes.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Networks.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Volumes.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Secrets.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Configs.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Services.ListAsync(cancellationToken: cancellationToken),
-        .. await _client.Tasks.ListAsync(cancellationToken: cancellationToken),
-    ];
+        [
+            .. await _client.Clusters.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Nodes.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Networks.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Volumes.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Secrets.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Configs.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Services.ListAsync(cancellationToken: cancellationToken),
+            .. await _client.Tasks.ListAsync(cancellationToken: cancellationToken),
+        ];
 }

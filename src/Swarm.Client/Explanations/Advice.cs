@@ -38,20 +38,20 @@ internal static class Advice
             : string.Join(". ", missed.Select(ForConstraint).Distinct()) + ", or change the constraints";
     }
 
-    private static string For(PlacementReason? reason) => reason switch
-    {
-        PlacementReason.InsufficientResources => "Add a node with more free resources, or reserve less for the service",
-        PlacementReason.NodeNotReady =>
-            "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\"",
-        PlacementReason.NodeNotDescribed =>
-            "Wait until the node has described itself. If this takes more than a minute, check that its container engine responds",
-        PlacementReason.MissingPlugin => "Use nodes that have this runtime or driver, or change the service",
-        PlacementReason.UnsupportedPlatform => "Use an image for the platform of the nodes, or add a node with another platform",
-        PlacementReason.HostPortInUse => "Publish another port, or add a node: each node can have only one task with this port",
-        PlacementReason.MaxReplicasReached => "Add a node, or allow more tasks with --replicas-max-per-node",
-        PlacementReason.NetworkNotReachable => "Use nodes of the same kind for all tasks of the network",
-        _ => "",
-    };
+    private static string For(PlacementReason? reason) =>
+        reason switch
+        {
+            PlacementReason.InsufficientResources => "Add a node with more free resources, or reserve less for the service",
+            PlacementReason.NodeNotReady => "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\"",
+            PlacementReason.NodeNotDescribed =>
+                "Wait until the node has described itself. If this takes more than a minute, check that its container engine responds",
+            PlacementReason.MissingPlugin => "Use nodes that have this runtime or driver, or change the service",
+            PlacementReason.UnsupportedPlatform => "Use an image for the platform of the nodes, or add a node with another platform",
+            PlacementReason.HostPortInUse => "Publish another port, or add a node: each node can have only one task with this port",
+            PlacementReason.MaxReplicasReached => "Add a node, or allow more tasks with --replicas-max-per-node",
+            PlacementReason.NetworkNotReachable => "Use nodes of the same kind for all tasks of the network",
+            _ => "",
+        };
 
     // The form of the keys is the same as in the scheduler, which ignores their case.
     private static string ForConstraint(string text)
@@ -95,8 +95,11 @@ internal static class Advice
     }
 
     // These runtimes report a container or process. Other runtimes can report none.
-    private static bool HasStarted(ClusterTask task) => task.ObservedState() != TaskState.Rejected
+    private static bool HasStarted(ClusterTask task) =>
+        task.ObservedState() != TaskState.Rejected
         && !TaskReasons.Of(task).StartsWith(NotStarted, StringComparison.Ordinal)
-        && (task.Status?.Container is not null
-            || RuntimeNames.Get(task.Spec) is not (RuntimeNames.Docker or RuntimeNames.Process or RuntimeNames.InProcess));
+        && (
+            task.Status?.Container is not null
+            || RuntimeNames.Get(task.Spec) is not (RuntimeNames.Docker or RuntimeNames.Process or RuntimeNames.InProcess)
+        );
 }

@@ -41,14 +41,15 @@ internal static class AttemptExplainer
 
     /// <summary>Describes the end of a task in one or two words.</summary>
     /// <returns>For example "failed".</returns>
-    public static string EndOf(ClusterTask task) => task.ObservedState() switch
-    {
-        TaskState.Complete => "ended without an error",
-        TaskState.Failed => "failed",
-        TaskState.Rejected => "was rejected",
-        TaskState.Orphaned => "was lost",
-        _ => "was stopped",
-    };
+    public static string EndOf(ClusterTask task) =>
+        task.ObservedState() switch
+        {
+            TaskState.Complete => "ended without an error",
+            TaskState.Failed => "failed",
+            TaskState.Rejected => "was rejected",
+            TaskState.Orphaned => "was lost",
+            _ => "was stopped",
+        };
 
     /// <summary>Gets the reason why a task ended.</summary>
     /// <returns>The error, or the exit code of its container. Empty if there was no error.</returns>
@@ -73,13 +74,19 @@ internal static class AttemptExplainer
                 : $"is stopping{where}";
         }
 
-        bool isUpdate = task.ObservedState() == TaskState.Shutdown && next is not null && !Equals(next.SpecVersion, task.SpecVersion) && Differ(task, next);
+        bool isUpdate =
+            task.ObservedState() == TaskState.Shutdown
+            && next is not null
+            && !Equals(next.SpecVersion, task.SpecVersion)
+            && Differ(task, next);
         string reason = ReasonOf(task) is { Length: > 0 } error ? ": " + error : "";
         return isUpdate ? $"was replaced by an update{where}" : EndOf(task) + where + reason;
     }
 
     // A change of labels or replicas also creates a new version of the spec, but replaces no task.
-    private static bool Differ(ClusterTask task, ClusterTask next) => !SpecForm.HasSameWork(task.Spec, next.Spec)
-        || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement()) || GatewayPort.Of(task) != GatewayPort.Of(next)
+    private static bool Differ(ClusterTask task, ClusterTask next) =>
+        !SpecForm.HasSameWork(task.Spec, next.Spec)
+        || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement())
+        || GatewayPort.Of(task) != GatewayPort.Of(next)
         || !Equals(task.Endpoint?.Spec ?? new EndpointSpec(), next.Endpoint?.Spec ?? new EndpointSpec());
 }

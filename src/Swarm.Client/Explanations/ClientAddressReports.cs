@@ -28,8 +28,14 @@ internal static class ClientAddressReports
         }
 
         // With local=true, no connection leaves its node. This works with each kernel and each version. Docker Engines ignore the option.
-        if (!options.IsLocal && tasks.Where(t => t.ServiceId == service.Id && t.DesiredState <= TaskState.Running)
-            .Select(ClientAddresses.WhyTranslated).FirstOrDefault(static r => r.Length > 0) is { } ofTask)
+        if (
+            !options.IsLocal
+            && tasks
+                .Where(t => t.ServiceId == service.Id && t.DesiredState <= TaskState.Running)
+                .Select(ClientAddresses.WhyTranslated)
+                .FirstOrDefault(static r => r.Length > 0)
+                is { } ofTask
+        )
         {
             return ofTask;
         }
@@ -37,11 +43,11 @@ internal static class ClientAddressReports
         string[] reasons =
         [
             .. from node in nodes.OrderBy(NameText.Of, StringComparer.Ordinal)
-               where node.Status?.State == NodeStatus.Types.State.Ready && node.HasNetworkDriver(NetworkObjects.Overlay)
-               where !options.IsLocal || DockerWorkers.IsDockerEngine(node)
-               group NameText.Of(node) by ClientAddresses.WhyTranslated(node) into names
-               where names.Key.Length > 0
-               select $"{NameText.List([.. names])} ({names.Key})",
+            where node.Status?.State == NodeStatus.Types.State.Ready && node.HasNetworkDriver(NetworkObjects.Overlay)
+            where !options.IsLocal || DockerWorkers.IsDockerEngine(node)
+            group NameText.Of(node) by ClientAddresses.WhyTranslated(node) into names
+            where names.Key.Length > 0
+            select $"{NameText.List([.. names])} ({names.Key})",
         ];
         return reasons.Length > 0 ? $"these nodes cannot keep addresses: {string.Join(", ", reasons)}" : "";
     }

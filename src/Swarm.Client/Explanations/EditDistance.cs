@@ -12,7 +12,8 @@ public static class EditDistance
     /// <returns>0 for equal texts. At most the length of the longer text.</returns>
     internal static int Between(string first, string second)
     {
-        int[] beforeLast = [], last = [.. Enumerable.Range(0, second.Length + 1)];
+        int[] beforeLast = [],
+            last = [.. Enumerable.Range(0, second.Length + 1)];
         for (int i = 1; i <= first.Length; i++)
         {
             int[] row = new int[second.Length + 1];

@@ -21,8 +21,11 @@ internal static class JobRunProgress
         bool isActive = false;
         ulong slots = 0;
         List<ClusterTask> open = [];
-        foreach (IGrouping<(ulong, string), ClusterTask> slot in tasks
-            .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove).GroupBy(t => SlotOf(job, t)))
+        foreach (
+            IGrouping<(ulong, string), ClusterTask> slot in tasks
+                .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove)
+                .GroupBy(t => SlotOf(job, t))
+        )
         {
             slots++;
             if (slot.Any(static t => t.ObservedState() == TaskState.Complete))
@@ -46,23 +49,37 @@ internal static class JobRunProgress
 
     /// <summary>Describes the runs of which the cluster still has tasks, newest first.</summary>
     public static string[] DescribeRuns(Service job, IEnumerable<ClusterTask> tasks) =>
-    [
-        .. tasks.Where(t => t.ServiceId == job.Id && t.DesiredState < TaskState.Remove).GroupBy(static t => t.GetRun())
-            .OrderByDescending(static run => run.Key).Take(MaxDescribed).Select(run => Describe(job, run.Key, [.. run])),
-    ];
+        [
+            .. tasks
+                .Where(t => t.ServiceId == job.Id && t.DesiredState < TaskState.Remove)
+                .GroupBy(static t => t.GetRun())
+                .OrderByDescending(static run => run.Key)
+                .Take(MaxDescribed)
+                .Select(run => Describe(job, run.Key, [.. run])),
+        ];
 
     private static string Describe(Service job, ulong run, ClusterTask[] tasks)
     {
         // The task that decides the result of each slot.
-        ClusterTask[] last = [.. tasks.GroupBy(t => SlotOf(job, t))
-            .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!)];
+        ClusterTask[] last =
+        [
+            .. tasks
+                .GroupBy(t => SlotOf(job, t))
+                .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!),
+        ];
         ClusterTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
         string error = open.Select(static t => t.Status?.Err ?? "").FirstOrDefault(static e => e.Length > 0) ?? "";
         DateTimeOffset start = tasks.Min(TaskReasons.CreatedAt);
         DateTimeOffset end = last.Max(t => t.Status?.Timestamp.ToTime() ?? start);
         string time = GoDuration.Format(TimeSpan.FromSeconds(Math.Max(0, Math.Round((end - start).TotalSeconds))));
-        string retries = (tasks.Length - last.Length) switch { 0 => "", 1 => ", with 1 retry", var count => $", with {count} retries" };
-        string result = run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging ? $"has not ended{retries}"
+        string retries = (tasks.Length - last.Length) switch
+        {
+            0 => "",
+            1 => ", with 1 retry",
+            var count => $", with {count} retries",
+        };
+        string result =
+            run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging ? $"has not ended{retries}"
             : open.Length == 0 ? $"completed after {time}{retries}"
             : error.Length > 0 ? $"failed after {time}{retries}: {error.ReplaceLineEndings(" ").TrimEnd('.')}"
             : $"was stopped{retries}";

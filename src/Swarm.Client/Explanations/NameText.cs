@@ -10,10 +10,13 @@ internal static class NameText
 
     /// <summary>Gets the name of a node that people use.</summary>
     public static string Of(Node node) =>
-        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name : node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
+        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
+        : node.Description?.Hostname is { Length: > 0 } host ? host
+        : node.Id;
 
     /// <summary>Joins names for a sentence. Shows only the first ones.</summary>
-    public static string List(IReadOnlyCollection<string> names) => names.Count <= MaxListed
-        ? string.Join(", ", names)
-        : $"{string.Join(", ", names.Take(MaxListed))} and {names.Count - MaxListed} more";
+    public static string List(IReadOnlyCollection<string> names) =>
+        names.Count <= MaxListed
+            ? string.Join(", ", names)
+            : $"{string.Join(", ", names.Take(MaxListed))} and {names.Count - MaxListed} more";
 }

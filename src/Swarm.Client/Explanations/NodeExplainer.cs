@@ -14,7 +14,15 @@ namespace Swarm.Client;
 internal sealed class NodeExplainer
 {
     private static readonly string[] _filters =
-        ["resources", "plugins", "constraints", "platform", "host-ports", "max-replicas", "network-reach"];
+    [
+        "resources",
+        "plugins",
+        "constraints",
+        "platform",
+        "host-ports",
+        "max-replicas",
+        "network-reach",
+    ];
 
     private readonly TaskPlacer _placer;
     private readonly Node[] _nodes;
@@ -24,10 +32,12 @@ internal sealed class NodeExplainer
         _nodes = [.. nodes.OrderBy(NameText.Of, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
         IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(_nodes);
         Nodes = [.. _nodes.Where(n => !replaced.ContainsKey(n.Id))];
-        var set = new NodeSet(new PlacementOptions
-        {
-            Plugins = [.. PlacementPlugins.Default.Where(static p => p is not IFilterPlugin || _filters.Contains(p.Name))],
-        });
+        var set = new NodeSet(
+            new PlacementOptions
+            {
+                Plugins = [.. PlacementPlugins.Default.Where(static p => p is not IFilterPlugin || _filters.Contains(p.Name))],
+            }
+        );
         foreach (Node node in _nodes)
         {
             set.AddOrUpdateNode(node);
@@ -56,23 +66,27 @@ internal sealed class NodeExplainer
     /// <param name="task">The task. If it has a node, only this node is checked.</param>
     /// <returns>The nodes with their reasons, ordered by name.</returns>
     public IReadOnlyList<NodeObstacle> Explain(ClusterTask task) =>
-    [
-        .. (task.NodeId.Length == 0 ? Nodes : _nodes.Where(n => n.Id == task.NodeId))
-            .Select(n => Explain(task, n))
-            .OfType<NodeObstacle>(),
-    ];
+        [
+            .. (task.NodeId.Length == 0 ? Nodes : _nodes.Where(n => n.Id == task.NodeId))
+                .Select(n => Explain(task, n))
+                .OfType<NodeObstacle>(),
+        ];
 
     /// <summary>Finds the constraints that prevent a task from running on the most suitable node.</summary>
     /// <returns>The constraints that this node does not meet. Empty if no node has this reason.</returns>
-    public string[] FindMissedConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) => obstacles
-        .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
-        .Select(o => GetMissedConstraints(task, Find(o.NodeId)!))
-        .MinBy(static missed => missed.Length) ?? [];
+    public string[] FindMissedConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) =>
+        obstacles
+            .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
+            .Select(o => GetMissedConstraints(task, Find(o.NodeId)!))
+            .MinBy(static missed => missed.Length)
+        ?? [];
 
     private NodeObstacle? Explain(ClusterTask task, Node node)
     {
-        if (_placer.Check(task.WithNodeId(node.Id)).Failure is not { Counts: [FailureCount cause, ..] }
-            || !_placer.Nodes.TryGetNode(node.Id, out NodeInfo? info))
+        if (
+            _placer.Check(task.WithNodeId(node.Id)).Failure is not { Counts: [FailureCount cause, ..] }
+            || !_placer.Nodes.TryGetNode(node.Id, out NodeInfo? info)
+        )
         {
             return null;
         }
@@ -118,9 +132,11 @@ internal sealed class NodeExplainer
         var texts = new List<string>();
         Compare("CPUs", needed.NanoCpus, node.FreeNanoCpus, Amounts.FormatCpus);
         Compare("of memory", needed.MemoryBytes, node.FreeMemoryBytes, Amounts.FormatBytes);
-        foreach (IGrouping<string, long> kind in needed.Generic
-            .Where(static g => g.DiscreteResourceSpec is not null)
-            .GroupBy(static g => g.DiscreteResourceSpec.Kind, static g => g.DiscreteResourceSpec.Value))
+        foreach (
+            IGrouping<string, long> kind in needed
+                .Generic.Where(static g => g.DiscreteResourceSpec is not null)
+                .GroupBy(static g => g.DiscreteResourceSpec.Kind, static g => g.DiscreteResourceSpec.Value)
+        )
         {
             Compare(kind.Key, kind.Sum(), node.FreeGenericResource(kind.Key), static n => n.ToString(CultureInfo.InvariantCulture));
         }
@@ -139,22 +155,28 @@ internal sealed class NodeExplainer
     private static string DescribeConstraints(ClusterTask task, Node node)
     {
         string[] missed = GetMissedConstraints(task, node);
-        string reason = missed.Any(static c => c.StartsWith("node.hostname", StringComparison.OrdinalIgnoreCase)) ? node.GetHostnameProblem() : "";
+        string reason = missed.Any(static c => c.StartsWith("node.hostname", StringComparison.OrdinalIgnoreCase))
+            ? node.GetHostnameProblem()
+            : "";
         return $"does not meet {string.Join(" and ", missed)}{(reason.Length > 0 ? $": {reason}" : "")}";
     }
 
     private static string[] GetMissedConstraints(ClusterTask task, Node node) =>
-    [
-        .. (task.Spec?.Placement?.Constraints ?? []).Where(c =>
-            !ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) || !constraint.Matches(node)),
-    ];
+        [
+            .. (task.Spec?.Placement?.Constraints ?? []).Where(c =>
+                !ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) || !constraint.Matches(node)
+            ),
+        ];
 
     private static string DescribePorts(ClusterTask task, NodeInfo node)
     {
         IEnumerable<PortConfig> ports = task.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : task.Endpoint?.Spec?.Ports ?? [];
-        string[] taken = [.. ports
-            .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && node.IsHostPortTaken(p.Protocol, p.PublishedPort))
-            .Select(static p => string.Create(CultureInfo.InvariantCulture, $"{p.PublishedPort}/{p.Protocol}").ToLowerInvariant())];
+        string[] taken =
+        [
+            .. ports
+                .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && node.IsHostPortTaken(p.Protocol, p.PublishedPort))
+                .Select(static p => string.Create(CultureInfo.InvariantCulture, $"{p.PublishedPort}/{p.Protocol}").ToLowerInvariant()),
+        ];
         return $"port {string.Join(" and ", taken)} is already in use";
     }
 
@@ -176,7 +198,8 @@ internal sealed class NodeExplainer
         task.Networks.Any(static a => a.Network?.GetDriver() == NetworkObjects.Overlay)
         && !node.HasNetworkDriver(NetworkObjects.Overlay)
         && node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? reason) == true
-            ? $"cannot connect tasks to networks: {reason.TrimEnd('.')}" : "";
+            ? $"cannot connect tasks to networks: {reason.TrimEnd('.')}"
+            : "";
 
     private static string DescribePlatform(ClusterTask task, Node node)
     {

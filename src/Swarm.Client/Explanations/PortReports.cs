@@ -28,7 +28,8 @@ internal static class PortReports
                 let reason = UnpublishedPorts.GetReason(node, port)
                 where reason.Length > 0 && reason != UnpublishedPorts.NoAddress
                 group NameText.Of(node) by reason into names
-                select $"{name} is not published on {NameText.List([.. names])}: {names.Key}");
+                select $"{name} is not published on {NameText.List([.. names])}: {names.Key}"
+            );
         }
 
         return problems;
@@ -40,11 +41,13 @@ internal static class PortReports
     {
         Node[] connected = [.. Connected(nodes)];
         return connected.Length > 0 && Array.TrueForAll(connected, n => UnpublishedPorts.GetReason(n, port) == UnpublishedPorts.NoAddress)
-            ? PublishOptions.Get(service.Spec?.Annotations, port).HostAddress : null;
+            ? PublishOptions.Get(service.Spec?.Annotations, port).HostAddress
+            : null;
     }
 
     // Other nodes publish no ports.
-    private static IEnumerable<Node> Connected(IEnumerable<Node> nodes) => nodes
-        .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready && n.HasNetworkDriver(NetworkObjects.Overlay))
-        .OrderBy(NameText.Of, StringComparer.Ordinal);
+    private static IEnumerable<Node> Connected(IEnumerable<Node> nodes) =>
+        nodes
+            .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready && n.HasNetworkDriver(NetworkObjects.Overlay))
+            .OrderBy(NameText.Of, StringComparer.Ordinal);
 }

@@ -18,7 +18,13 @@ internal static class ScalingNotes
             return "";
         }
 
-        if (service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
+        if (
+            service.UpdateStatus?.State
+            is UpdateState.Updating
+                or UpdateState.Paused
+                or UpdateState.RollbackStarted
+                or UpdateState.RollbackPaused
+        )
         {
             return ". The last task stays until the update has ended";
         }
@@ -31,15 +37,19 @@ internal static class ScalingNotes
     }
 
     /// <summary>Gets whether a service without a range can have had one. Only then is its history needed.</summary>
-    public static bool CanHaveScaled(Service service) => DeployedReplicas.HasRequestedScaling(service.Spec)
-        || ScaledReplicas.FindRange(service.PreviousSpec) is not null || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
+    public static bool CanHaveScaled(Service service) =>
+        DeployedReplicas.HasRequestedScaling(service.Spec)
+        || ScaledReplicas.FindRange(service.PreviousSpec) is not null
+        || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
 
     /// <summary>Explains how to start the scaling of a service again.</summary>
     /// <param name="service">The service. It has no range.</param>
     /// <param name="history">Its specs, the oldest first.</param>
     public static string ExplainEnd(Service service, IEnumerable<ServiceSpec?> history)
     {
-        string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last ? $"{last.Min}..{last.Max}" : "MIN..MAX";
+        string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last
+            ? $"{last.Min}..{last.Max}"
+            : "MIN..MAX";
         return $". Automatic scaling is off. Switch it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\"";
     }
 }

@@ -71,9 +71,12 @@ internal static class ServiceFailures
             ClusterTask newest = slot[^1];
 
             // If the spec is different, an update will replace the task.
-            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest)
+            if (
+                slot.Exists(static t => t.DesiredState <= TaskState.Running)
+                || !EndedByItself(newest)
                 || !SpecForm.HasSameWork(newest.Spec, service.Spec.Task)
-                || !Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement()))
+                || !Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement())
+            )
             {
                 continue;
             }
@@ -103,18 +106,23 @@ internal static class ServiceFailures
     }
 
     /// <summary>Says why the newest task of a slot is not restarted. Null if it is restarted.</summary>
-    public static string? LimitOf(List<ClusterTask> slot) => slot[^1].Spec?.Restart switch
-    {
-        { Condition: Condition.None } => "its restart condition is 'none'",
-        { Condition: Condition.OnFailure } when slot[^1].ObservedState() == TaskState.Complete => "its restart condition is 'on-failure'",
-        { MaxAttempts: > 0 and var max } when (ulong)CountEnds(slot) > max =>
-            string.Create(CultureInfo.InvariantCulture, $"the maximum is {max} {(max == 1 ? "restart" : "restarts")}"),
-        _ => null,
-    };
+    public static string? LimitOf(List<ClusterTask> slot) =>
+        slot[^1].Spec?.Restart switch
+        {
+            { Condition: Condition.None } => "its restart condition is 'none'",
+            { Condition: Condition.OnFailure } when slot[^1].ObservedState() == TaskState.Complete =>
+                "its restart condition is 'on-failure'",
+            { MaxAttempts: > 0 and var max } when (ulong)CountEnds(slot) > max => string.Create(
+                CultureInfo.InvariantCulture,
+                $"the maximum is {max} {(max == 1 ? "restart" : "restarts")}"
+            ),
+            _ => null,
+        };
 
     /// <summary>Gets whether the work of a task ended without a request to stop.</summary>
     /// <returns>True if the work ended.</returns>
-    public static bool EndedByItself(ClusterTask task) => task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
+    public static bool EndedByItself(ClusterTask task) =>
+        task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 
     private static string NameOf(Service service, ClusterTask task) =>
         string.Create(CultureInfo.InvariantCulture, $"{service.Spec.Annotations?.Name}.{task.Slot}");
@@ -123,16 +131,19 @@ internal static class ServiceFailures
     /// <param name="service">The service. Null if it is unknown.</param>
     /// <param name="tasks">The tasks of the service.</param>
     /// <returns>The tasks of each slot, oldest first.</returns>
-    public static IEnumerable<List<ClusterTask>> SlotsOf(Service? service, IEnumerable<ClusterTask> tasks) => tasks
-        .Where(static t => t.DesiredState < TaskState.Remove)
-        .GroupBy(t => (t.Slot, Node: TaskNaming.HasSlotNumber(t, service) ? "" : t.NodeId))
-        .OrderBy(static g => g.Key.Slot)
-        .ThenBy(static g => g.Key.Node, StringComparer.Ordinal)
-        .Select(static g => g
-            .OrderBy(TaskReasons.CreatedAt)
-            .ThenByDescending(static t => t.DesiredState)
-            .ThenBy(static t => t.Id, StringComparer.Ordinal)
-            .ToList());
+    public static IEnumerable<List<ClusterTask>> SlotsOf(Service? service, IEnumerable<ClusterTask> tasks) =>
+        tasks
+            .Where(static t => t.DesiredState < TaskState.Remove)
+            .GroupBy(t => (t.Slot, Node: TaskNaming.HasSlotNumber(t, service) ? "" : t.NodeId))
+            .OrderBy(static g => g.Key.Slot)
+            .ThenBy(static g => g.Key.Node, StringComparer.Ordinal)
+            .Select(static g =>
+                g.OrderBy(TaskReasons.CreatedAt)
+                    .ThenByDescending(static t => t.DesiredState)
+                    .ThenBy(static t => t.Id, StringComparer.Ordinal)
+                    .ToList()
+            );
 
-    private static int CountEnds(List<ClusterTask> slot) => slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
+    private static int CountEnds(List<ClusterTask> slot) =>
+        slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
 }

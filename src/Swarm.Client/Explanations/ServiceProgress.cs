@@ -24,7 +24,14 @@ namespace Swarm.Client;
 /// empty.
 /// </param>
 public sealed record ServiceProgress(
-    string ServiceId, string Name, ulong Desired, ulong Running, ulong Updated, ServicePhase Phase, string Reason)
+    string ServiceId,
+    string Name,
+    ulong Desired,
+    ulong Running,
+    ulong Updated,
+    ServicePhase Phase,
+    string Reason
+)
 {
     /// <summary>Gets whether the service is a job. Then the progress is that of its current run.</summary>
     public bool IsJob { get; init; }
@@ -63,14 +70,19 @@ public sealed record ServiceProgress(
         bool isMissing = global && desired == 0;
         bool all = updated + completed == desired && replicas + completed == desired && current + completed == desired && !isMissing;
         (ServicePhase phase, string reason) = GetPhase(service, tasks, all, isMissing);
-        reason = phase == ServicePhase.Converged && completed > 0 ? string.Create(CultureInfo.InvariantCulture, $"{completed} completed")
+        reason =
+            phase == ServicePhase.Converged && completed > 0 ? string.Create(CultureInfo.InvariantCulture, $"{completed} completed")
             : phase == ServicePhase.Converging && reason.Length == 0 && current < replicas ? OfWaitingUpdate(service)
             : reason;
         return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason);
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(
-        Service service, IReadOnlyCollection<ClusterTask> tasks, bool all, bool isMissing)
+        Service service,
+        IReadOnlyCollection<ClusterTask> tasks,
+        bool all,
+        bool isMissing
+    )
     {
         // A rollback that a user requested keeps the other spec as the previous spec. An automatic rollback has none.
         bool isAutomatic = service.PreviousSpec is null;
@@ -111,6 +123,8 @@ public sealed record ServiceProgress(
     // If an update does not change the work of a task, the task keeps its old version.
     internal static bool IsCurrent(Service service, ClusterTask task) =>
         (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0)
-        || (SpecForm.HasSameWork(task.Spec, service.Spec.Task)
-            && Equals(task.Endpoint?.Spec ?? new EndpointSpec(), service.Spec.Endpoint ?? new EndpointSpec()));
+        || (
+            SpecForm.HasSameWork(task.Spec, service.Spec.Task)
+            && Equals(task.Endpoint?.Spec ?? new EndpointSpec(), service.Spec.Endpoint ?? new EndpointSpec())
+        );
 }

@@ -17,7 +17,8 @@ public sealed record ServiceStory(
     string Summary,
     string Advice,
     IReadOnlyList<SlotStory> Slots,
-    IReadOnlyList<NodeObstacle> MissingNodes)
+    IReadOnlyList<NodeObstacle> MissingNodes
+)
 {
     private const int MaxReasons = 3;
 
@@ -52,7 +53,8 @@ public sealed record ServiceStory(
         IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<Node> nodes,
         DateTimeOffset now,
-        IReadOnlyCollection<Service>? services = null)
+        IReadOnlyCollection<Service>? services = null
+    )
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(tasks);
@@ -67,7 +69,8 @@ public sealed record ServiceStory(
             Summarize(service, progress, now),
             slots.Length == 0 && missing.Count > 0 ? explainer.GetAdvice(missing) : GetAdvice(service, progress, own),
             slots,
-            missing)
+            missing
+        )
         {
             PortProblems = PortReports.Find(service, nodes),
             NodeProblems = FindNodeProblems(own, nodes),
@@ -89,24 +92,37 @@ public sealed record ServiceStory(
         IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<Node> nodes,
         DateTimeOffset now,
-        IReadOnlyCollection<Service>? services = null)
+        IReadOnlyCollection<Service>? services = null
+    )
     {
         // Each run of a job has its own story.
-        IEnumerable<ClusterTask> slot = tasks.Where(t => service is not null && t.ServiceId == task.ServiceId && t.Slot == task.Slot
-            && t.GetRun() == task.GetRun() && (TaskNaming.HasSlotNumber(t, service) || t.NodeId == task.NodeId));
+        IEnumerable<ClusterTask> slot = tasks.Where(t =>
+            service is not null
+            && t.ServiceId == task.ServiceId
+            && t.Slot == task.Slot
+            && t.GetRun() == task.GetRun()
+            && (TaskNaming.HasSlotNumber(t, service) || t.NodeId == task.NodeId)
+        );
         List<ClusterTask> known = ServiceFailures.SlotsOf(service, slot).FirstOrDefault() ?? [];
-        return new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now)
-            .Explain(known.Exists(t => t.Id == task.Id) ? known : [task]);
+        return new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now).Explain(
+            known.Exists(t => t.Id == task.Id) ? known : [task]
+        );
     }
 
     /// <summary>Gets the first reason why the service does not converge, in one line. Empty if there is none.</summary>
     internal string FindReason() =>
         Slots.FirstOrDefault(static s => s.Condition is SlotCondition.Waiting or SlotCondition.Starting or SlotCondition.CrashLoop)
-            is { } slot ? $"{slot.Name} {slot.Summary}"
-        : Slots.Count == 0 && MissingNodes.Count > 0 ? "no node can run it; " + string.Join(
-            "; ",
-            MissingNodes.GroupBy(static n => n.Text).Take(MaxReasons)
-                .Select(static g => $"{g.First().Node}{(g.Count() > 1 ? $" and {g.Count() - 1} more" : "")}: {g.Key}"))
+            is { } slot
+            ? $"{slot.Name} {slot.Summary}"
+        : Slots.Count == 0 && MissingNodes.Count > 0
+            ? "no node can run it; "
+                + string.Join(
+                    "; ",
+                    MissingNodes
+                        .GroupBy(static n => n.Text)
+                        .Take(MaxReasons)
+                        .Select(static g => $"{g.First().Node}{(g.Count() > 1 ? $" and {g.Count() - 1} more" : "")}: {g.Key}")
+                )
         : NodeProblems.Count > 0 ? NodeProblems[0]
         : "";
 
@@ -122,12 +138,12 @@ public sealed record ServiceStory(
         return
         [
             .. from node in nodes
-               where used.Contains(node.Id) && node.Status?.State == NodeStatus.Types.State.Ready
-               let problem = node.GetProblem()
-               where problem.Length > 0
-               orderby NameText.Of(node)
-               group NameText.Of(node) by problem into names
-               select $"on {NameText.List([.. names])}, {names.Key.TrimEnd('.')}",
+            where used.Contains(node.Id) && node.Status?.State == NodeStatus.Types.State.Ready
+            let problem = node.GetProblem()
+            where problem.Length > 0
+            orderby NameText.Of(node)
+            group NameText.Of(node) by problem into names
+            select $"on {NameText.List([.. names])}, {names.Key.TrimEnd('.')}",
         ];
     }
 
@@ -135,19 +151,23 @@ public sealed record ServiceStory(
     private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks)
     {
         string name = progress.Name;
-        string output = progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused
-            && ServiceFailures.FindCause(service, tasks) is { } failed && Client.Advice.ForFailure(failed) is { Length: > 0 } advice
-            ? advice + ". "
-            : "";
-        return output + progress.Phase switch
-        {
-            ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it with "
-                + $"\"swarmctl service update {name}\"",
-            ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service with \"swarmctl service update {name}\", "
-                + $"or restore its previous spec with \"swarmctl service rollback {name}\"",
-            ServicePhase.Paused => $"Correct the service with \"swarmctl service update {name}\"",
-            _ => "",
-        };
+        string output =
+            progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused
+            && ServiceFailures.FindCause(service, tasks) is { } failed
+            && Client.Advice.ForFailure(failed) is { Length: > 0 } advice
+                ? advice + ". "
+                : "";
+        return output
+            + progress.Phase switch
+            {
+                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it with "
+                    + $"\"swarmctl service update {name}\"",
+                ServicePhase.Paused when service.PreviousSpec is not null =>
+                    $"Correct the service with \"swarmctl service update {name}\", "
+                        + $"or restore its previous spec with \"swarmctl service rollback {name}\"",
+                ServicePhase.Paused => $"Correct the service with \"swarmctl service update {name}\"",
+                _ => "",
+            };
     }
 
     private static string Summarize(Service service, ServiceProgress progress, DateTimeOffset now)
@@ -171,12 +191,12 @@ public sealed record ServiceStory(
     private static string SummarizeJob(Service job, ServiceProgress progress, DateTimeOffset now)
     {
         string count = progress.Desired == 1 ? "1 task has" : $"{progress.Desired} tasks have";
-        string run = JobRuns.HasStarted(job)
-            ? $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}"
+        string run =
+            JobRuns.HasStarted(job) ? $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}"
             : JobRuns.HasCompletedBeforeBackup(job) ? "the job was complete when its backup was made"
             : "the job has not started its first run";
         return JobSchedule.Find(job.Spec)?.GetNext(now) is { } next
-            ? string.Create(CultureInfo.InvariantCulture, $"{run}. The next run starts at {next:yyyy-MM-dd HH:mm:ss} UTC")
+                ? string.Create(CultureInfo.InvariantCulture, $"{run}. The next run starts at {next:yyyy-MM-dd HH:mm:ss} UTC")
             : JobRuns.HasStarted(job) ? run
             : $"{run}. Start it with \"swarmctl service update {job.Spec?.Annotations?.Name} --force\"";
     }

@@ -40,11 +40,14 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         ClusterTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
             ? null
             : slot.FindLast(static t => t.ObservedState() is TaskState.Failed or TaskState.Rejected);
-        string advice = obstacles.Count > 0 ? Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles))
-            : blocked?.Advice ?? (failed is not null ? Advice.ForFailure(failed) : "");
+        string advice =
+            obstacles.Count > 0
+                ? Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles))
+                : blocked?.Advice ?? (failed is not null ? Advice.ForFailure(failed) : "");
         if (WaitsForOldTask(slot, task, obstacles))
         {
-            advice += $"{(advice.Length > 0 ? ". Or stop" : "Stop")} the old task first with "
+            advice +=
+                $"{(advice.Length > 0 ? ". Or stop" : "Stop")} the old task first with "
                 + $"\"swarmctl service update {service!.Spec.Annotations?.Name} --update-order stop-first\"";
         }
 
@@ -70,7 +73,13 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <returns>The advice. Empty if there is none.</returns>
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
 
-    private ClusterTask CreateNext() => new() { ServiceId = service!.Id, Spec = service.Spec.Task, Endpoint = service.Endpoint };
+    private ClusterTask CreateNext() =>
+        new()
+        {
+            ServiceId = service!.Id,
+            Spec = service.Spec.Task,
+            Endpoint = service.Endpoint,
+        };
 
     // With start-first, the old task can have what the new task needs: its place on the node, its port, its resources or its volume.
     private bool WaitsForOldTask(List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles) =>
@@ -78,14 +87,24 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         && service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Paused
         && task.ObservedState() == TaskState.Pending
         && slot.Exists(t => t.Id != task.Id && t.ObservedState() == TaskState.Running && t.DesiredState <= TaskState.Running)
-        && (obstacles.Count == 0 ? TaskReasons.Of(task).Length > 0 : obstacles.Any(static o => o.Reason
-            is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources));
+        && (
+            obstacles.Count == 0
+                ? TaskReasons.Of(task).Length > 0
+                : obstacles.Any(static o =>
+                    o.Reason is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources
+                )
+        );
 
     // Such a task is prepared, and waits only for its start.
-    private static bool IsReadyToStart(ClusterTask task) => task.ObservedState() == TaskState.Ready && task.DesiredState < TaskState.Running;
+    private static bool IsReadyToStart(ClusterTask task) =>
+        task.ObservedState() == TaskState.Ready && task.DesiredState < TaskState.Running;
 
     private (SlotCondition Condition, string Summary) Describe(
-        List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles, string? blocked)
+        List<ClusterTask> slot,
+        ClusterTask task,
+        IReadOnlyList<NodeObstacle> obstacles,
+        string? blocked
+    )
     {
         string node = nodes.NameOf(task.NodeId);
         TaskState state = task.ObservedState();
@@ -94,20 +113,31 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         {
             TaskState.Complete when isJob => (SlotCondition.Completed, $"has completed on {node}"),
             _ when state.IsTerminal() => DescribeEnd(slot, task, node),
-            _ when task.DesiredState > TaskState.Complete =>
-                (SlotCondition.Stopping, $"must stop on {node}, and has not ended yet" + (ErrorOf(task) is { Length: > 0 } error ? $": {error}" : "")),
+            _ when task.DesiredState > TaskState.Complete => (
+                SlotCondition.Stopping,
+                $"must stop on {node}, and has not ended yet" + (ErrorOf(task) is { Length: > 0 } error ? $": {error}" : "")
+            ),
             TaskState.Running => (SlotCondition.Running, $"runs on {node}"),
             TaskState.Pending => (SlotCondition.Waiting, DescribePending(task, obstacles)),
-            < TaskState.Assigned => (SlotCondition.Waiting, TaskReasons.Of(task) is { Length: > 0 } reason
-                ? $"does not have a node yet: {reason}"
-                : "is new, and does not have a node yet"),
-            _ when nodes.Find(task.NodeId) is { Status.State: not NodeStatus.Types.State.Ready } =>
-                (SlotCondition.Waiting, $"is assigned to {node}, but this node is not READY"),
-            TaskState.Ready when blocked is not null =>
-                (SlotCondition.Waiting, $"is prepared on {node}, but cannot start: it waits for {blocked}"),
+            < TaskState.Assigned => (
+                SlotCondition.Waiting,
+                TaskReasons.Of(task) is { Length: > 0 } reason
+                    ? $"does not have a node yet: {reason}"
+                    : "is new, and does not have a node yet"
+            ),
+            _ when nodes.Find(task.NodeId) is { Status.State: not NodeStatus.Types.State.Ready } => (
+                SlotCondition.Waiting,
+                $"is assigned to {node}, but this node is not READY"
+            ),
+            TaskState.Ready when blocked is not null => (
+                SlotCondition.Waiting,
+                $"is prepared on {node}, but cannot start: it waits for {blocked}"
+            ),
             _ when IsReadyToStart(task) => (SlotCondition.Waiting, DescribeReady(slot, task, node)),
-            _ when slot.Exists(static t => t.IsBeingReplaced() && t.DesiredState <= TaskState.Running) =>
-                (SlotCondition.Starting, $"{DescribeStart(task, node)}. The previous task runs until then"),
+            _ when slot.Exists(static t => t.IsBeingReplaced() && t.DesiredState <= TaskState.Running) => (
+                SlotCondition.Starting,
+                $"{DescribeStart(task, node)}. The previous task runs until then"
+            ),
             _ => (SlotCondition.Starting, DescribeStart(task, node)),
         };
     }
@@ -161,17 +191,18 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private static string ErrorOf(ClusterTask task) =>
         (task.Status?.Err ?? "").Replace(NodeProblems.WaitingPrefix, "", StringComparison.Ordinal).TrimEnd('.');
 
-    private static string DescribeStart(ClusterTask task, string node) => task.ObservedState() switch
-    {
-        _ when ErrorOf(task) is { Length: > 0 } error => $"does not start on {node} yet, and the node tries again: {error}",
-        TaskState.Assigned or TaskState.Accepted => $"is assigned to {node}, which has not started to prepare it",
-        TaskState.Preparing when task.Spec?.Container is { } container =>
-            $"is being prepared on {node}: the node needs the image {container.Image}",
-        TaskState.Preparing => $"is being prepared on {node}",
-        TaskState.Starting when task.Spec?.Container?.Healthcheck is { Test.Count: > 0 } =>
-            $"starts on {node}, and runs as soon as its health check succeeds",
-        _ => $"starts on {node}",
-    };
+    private static string DescribeStart(ClusterTask task, string node) =>
+        task.ObservedState() switch
+        {
+            _ when ErrorOf(task) is { Length: > 0 } error => $"does not start on {node} yet, and the node tries again: {error}",
+            TaskState.Assigned or TaskState.Accepted => $"is assigned to {node}, which has not started to prepare it",
+            TaskState.Preparing when task.Spec?.Container is { } container =>
+                $"is being prepared on {node}: the node needs the image {container.Image}",
+            TaskState.Preparing => $"is being prepared on {node}",
+            TaskState.Starting when task.Spec?.Container?.Healthcheck is { Test.Count: > 0 } =>
+                $"starts on {node}, and runs as soon as its health check succeeds",
+            _ => $"starts on {node}",
+        };
 
     private string NameOf(ClusterTask task)
     {
@@ -194,7 +225,9 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
     {
         foreach (string name in services is null ? [] : names)
         {
-            Service? other = services!.FirstOrDefault(s => string.Equals(ObjectNaming.GetName(s), name, StringComparison.OrdinalIgnoreCase));
+            Service? other = services!.FirstOrDefault(s =>
+                string.Equals(ObjectNaming.GetName(s), name, StringComparison.OrdinalIgnoreCase)
+            );
             if (other is null)
             {
                 return ($"service {name}, which does not exist", $"Create the service {name}, or select other services with --start-after");
@@ -214,14 +247,18 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
         ServiceProgress progress = ServiceProgress.Of(other, [.. tasks.Where(t => t.ServiceId == other.Id)]);
         return progress switch
         {
-            { IsJob: true, Phase: ServicePhase.Stopped } =>
-                ($"job {name}, which has failed: {progress.Reason}",
-                    $"Correct the job {name}, and run it again with \"swarmctl service update {name} --force\""),
-            { IsJob: false, Running: 0, Phase: ServicePhase.Stopped } =>
-                ($"service {name}, which has stopped: {progress.Reason}",
-                    $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""),
-            { IsJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } =>
-                ($"service {name}, which has 0 replicas", $"Start the service {name} with \"swarmctl service scale {name}=1\""),
+            { IsJob: true, Phase: ServicePhase.Stopped } => (
+                $"job {name}, which has failed: {progress.Reason}",
+                $"Correct the job {name}, and run it again with \"swarmctl service update {name} --force\""
+            ),
+            { IsJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
+                $"service {name}, which has stopped: {progress.Reason}",
+                $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""
+            ),
+            { IsJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
+                $"service {name}, which has 0 replicas",
+                $"Start the service {name} with \"swarmctl service scale {name}=1\""
+            ),
             _ => null,
         };
     }

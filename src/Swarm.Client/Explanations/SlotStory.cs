@@ -20,4 +20,5 @@ public sealed record SlotStory(
     DateTimeOffset? Since,
     IReadOnlyList<NodeObstacle> Obstacles,
     IReadOnlyList<SlotAttempt> Attempts,
-    string Advice);
+    string Advice
+);

@@ -11,7 +11,10 @@ public static class TaskReasons
     // The messages that managers write when everything is normal.
     private static readonly HashSet<string> _routine = new(StringComparer.Ordinal)
     {
-        "", "created", "pending task scheduling", "scheduler assigned task to node",
+        "",
+        "created",
+        "pending task scheduling",
+        "scheduler assigned task to node",
     };
 
     /// <summary>Gets the reason from the status of a task.</summary>
@@ -33,8 +36,11 @@ public static class TaskReasons
             return status.Err;
         }
 
-        if (task.DesiredState < TaskState.Running && !task.ObservedState().IsTerminal()
-            && StartOrder.GetServices(task.Annotations) is { Count: > 0 } others)
+        if (
+            task.DesiredState < TaskState.Running
+            && !task.ObservedState().IsTerminal()
+            && StartOrder.GetServices(task.Annotations) is { Count: > 0 } others
+        )
         {
             return "starts after " + string.Join(", ", others);
         }

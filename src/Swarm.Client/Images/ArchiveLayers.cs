@@ -28,14 +28,18 @@ internal sealed class ArchiveLayers
     public static async Task<ArchiveLayers> ReadAsync(string path, CancellationToken cancellationToken)
     {
         var settings = new Dictionary<string, JsonNode?>(StringComparer.Ordinal);
-        await ImageArchive.ReadAsync(path, async entry =>
-        {
-            if (entry.DataStream is { CanSeek: true, Length: <= MaxSettingsBytes } data && data.ReadByte() is '{' or '[')
+        await ImageArchive.ReadAsync(
+            path,
+            async entry =>
             {
-                data.Position = 0;
-                settings[entry.Name] = await ParseAsync(data, cancellationToken);
-            }
-        }, cancellationToken);
+                if (entry.DataStream is { CanSeek: true, Length: <= MaxSettingsBytes } data && data.ReadByte() is '{' or '[')
+                {
+                    data.Position = 0;
+                    settings[entry.Name] = await ParseAsync(data, cancellationToken);
+                }
+            },
+            cancellationToken
+        );
         var layers = new ArchiveLayers(path);
         foreach (JsonNode? image in ImageDigest.GetItems(settings.GetValueOrDefault("manifest.json")))
         {
@@ -55,7 +59,8 @@ internal sealed class ArchiveLayers
     /// <returns>The names of the files, in alphabetical order.</returns>
     public IReadOnlyList<string> FindKnownFiles(IReadOnlyCollection<IReadOnlyList<string>> images)
     {
-        List<Layer> known = [], needed = [];
+        List<Layer> known = [],
+            needed = [];
         foreach (Layer[] image in _images)
         {
             // An engine finds a layer only together with all layers below it.
@@ -65,8 +70,14 @@ internal sealed class ArchiveLayers
         }
 
         // Older engines save equal layers only once. The other files are links to the first one.
-        return [.. known.Where(k => !needed.Exists(n => n.File == k.File || n.Digest == k.Digest))
-            .Select(static l => l.File).Distinct().Order(StringComparer.Ordinal)];
+        return
+        [
+            .. known
+                .Where(k => !needed.Exists(n => n.File == k.File || n.Digest == k.Digest))
+                .Select(static l => l.File)
+                .Distinct()
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Opens the archive without some of its files.</summary>
@@ -82,13 +93,22 @@ internal sealed class ArchiveLayers
         // Other users cannot read this file.
         string path = Path.GetTempFileName();
         var copy = new FileStream(
-            path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 0, FileOptions.DeleteOnClose | FileOptions.Asynchronous);
+            path,
+            FileMode.Open,
+            FileAccess.ReadWrite,
+            FileShare.None,
+            bufferSize: 0,
+            FileOptions.DeleteOnClose | FileOptions.Asynchronous
+        );
         try
         {
             await using (var writer = new TarWriter(copy, TarEntryFormat.Pax, leaveOpen: true))
             {
                 await ImageArchive.ReadAsync(
-                    _path, entry => files.Contains(entry.Name) ? Task.CompletedTask : writer.WriteEntryAsync(entry, cancellationToken), cancellationToken);
+                    _path,
+                    entry => files.Contains(entry.Name) ? Task.CompletedTask : writer.WriteEntryAsync(entry, cancellationToken),
+                    cancellationToken
+                );
             }
 
             copy.Position = 0;

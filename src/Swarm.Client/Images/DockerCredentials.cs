@@ -29,11 +29,15 @@ public static class DockerCredentials
     /// <returns>The credentials. Null if there are none.</returns>
     /// <exception cref="SwarmException">The file is not valid, or the credential helper does not work.</exception>
     public static async Task<RegistryCredentials?> FindAsync(
-        string image, string? directory = null, CancellationToken cancellationToken = default)
+        string image,
+        string? directory = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(image);
         directory ??= Environment.GetEnvironmentVariable("DOCKER_CONFIG") is { Length: > 0 } variable
-            ? variable : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".docker");
+            ? variable
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".docker");
         string file = Path.Combine(directory, "config.json");
         if (!File.Exists(file))
         {
@@ -46,10 +50,13 @@ public static class DockerCredentials
             using JsonDocument document = JsonDocument.Parse(await File.ReadAllTextAsync(file, cancellationToken));
             JsonElement root = document.RootElement;
             string key = registry == ImageReference.DefaultRegistry ? HubKey : registry;
-            string helper = root.TryGetProperty("credHelpers", out JsonElement helpers) && helpers.TryGetProperty(key, out JsonElement own)
-                ? own.GetString() ?? "" : Text(root, "credsStore");
+            string helper =
+                root.TryGetProperty("credHelpers", out JsonElement helpers) && helpers.TryGetProperty(key, out JsonElement own)
+                    ? own.GetString() ?? ""
+                    : Text(root, "credsStore");
             return helper.Length > 0 && await AskHelperAsync(helper, key, cancellationToken) is { } found
-                ? found : ReadFile(root, registry, key);
+                ? found
+                : ReadFile(root, registry, key);
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException)
         {
@@ -93,7 +100,10 @@ public static class DockerCredentials
         {
             StartInfo = new ProcessStartInfo(program, ["get"])
             {
-                RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false,
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                UseShellExecute = false,
             },
         };
         try
@@ -105,7 +115,8 @@ public static class DockerCredentials
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"Docker's configuration needs the program {program}, but it does not start: {e.Message}. Install it, or run 'docker login' again.",
-                e);
+                e
+            );
         }
 
         process.ErrorDataReceived += static (_, _) => { };
@@ -124,7 +135,12 @@ public static class DockerCredentials
         string secret = Text(document.RootElement, "Secret");
         return user == TokenUser
             ? new RegistryCredentials { IdentityToken = secret, ServerAddress = key }
-            : new RegistryCredentials { Username = user, Password = secret, ServerAddress = key };
+            : new RegistryCredentials
+            {
+                Username = user,
+                Password = secret,
+                ServerAddress = key,
+            };
     }
 
     // Old versions of Docker stored the address of the registry with its scheme and path.

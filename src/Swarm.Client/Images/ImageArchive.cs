@@ -31,16 +31,20 @@ public static class ImageArchive
     {
         ArgumentNullException.ThrowIfNull(path);
         string[]? names = null;
-        await ReadAsync(path, async entry =>
-        {
-            if (entry.Name is Manifest or Index && entry.DataStream is { } data)
+        await ReadAsync(
+            path,
+            async entry =>
             {
-                JsonNode content = await ParseAsync(data, path, cancellationToken);
+                if (entry.Name is Manifest or Index && entry.DataStream is { } data)
+                {
+                    JsonNode content = await ParseAsync(data, path, cancellationToken);
 
-                // An archive can have both files. Then they have the same names.
-                names = entry.Name == Manifest ? GetNames(content) : names ?? [];
-            }
-        }, cancellationToken);
+                    // An archive can have both files. Then they have the same names.
+                    names = entry.Name == Manifest ? GetNames(content) : names ?? [];
+                }
+            },
+            cancellationToken
+        );
         return names ?? throw Reject(path);
     }
 
@@ -57,24 +61,29 @@ public static class ImageArchive
     {
         var digest = new ImageDigest();
         JsonNode? manifest = null;
-        await ReadAsync(path, async entry =>
-        {
-            if (entry.DataStream is not { } data)
+        await ReadAsync(
+            path,
+            async entry =>
             {
-                return;
-            }
+                if (entry.DataStream is not { } data)
+                {
+                    return;
+                }
 
-            if (entry.Name == Manifest)
-            {
-                manifest = await ParseAsync(data, path, cancellationToken);
-            }
-            else
-            {
-                await digest.AddAsync(entry.Name, data, cancellationToken);
-            }
-        }, cancellationToken);
+                if (entry.Name == Manifest)
+                {
+                    manifest = await ParseAsync(data, path, cancellationToken);
+                }
+                else
+                {
+                    await digest.AddAsync(entry.Name, data, cancellationToken);
+                }
+            },
+            cancellationToken
+        );
         return manifest is JsonArray { Count: 1 } images && images[0] is JsonObject image && digest.Compute(image) is { } text
-            ? text : throw Reject(path, "exactly one image");
+            ? text
+            : throw Reject(path, "exactly one image");
     }
 
     /// <summary>Copies an archive with one image, and gives the image another name.</summary>
@@ -91,26 +100,33 @@ public static class ImageArchive
         bool isRenamed = false;
         await using FileStream file = File.Create(target);
         await using var writer = new TarWriter(file, TarEntryFormat.Pax, leaveOpen: true);
-        await ReadAsync(path, async entry =>
-        {
-            if (entry.Name == OldNames)
+        await ReadAsync(
+            path,
+            async entry =>
             {
-                // Only engines that do not know the manifest need this file.
-                return;
-            }
+                if (entry.Name == OldNames)
+                {
+                    // Only engines that do not know the manifest need this file.
+                    return;
+                }
 
-            if (entry.Name is Manifest or Index && entry.DataStream is { } data)
-            {
-                JsonNode content = await ParseAsync(data, path, cancellationToken);
-                isRenamed |= entry.Name == Manifest && content is JsonArray { Count: 1 };
-                Rename(content, name, parts);
-                using var changed = new MemoryStream(Encoding.UTF8.GetBytes(content.ToJsonString()));
-                await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, entry.Name) { DataStream = changed }, cancellationToken);
-                return;
-            }
+                if (entry.Name is Manifest or Index && entry.DataStream is { } data)
+                {
+                    JsonNode content = await ParseAsync(data, path, cancellationToken);
+                    isRenamed |= entry.Name == Manifest && content is JsonArray { Count: 1 };
+                    Rename(content, name, parts);
+                    using var changed = new MemoryStream(Encoding.UTF8.GetBytes(content.ToJsonString()));
+                    await writer.WriteEntryAsync(
+                        new PaxTarEntry(TarEntryType.RegularFile, entry.Name) { DataStream = changed },
+                        cancellationToken
+                    );
+                    return;
+                }
 
-            await writer.WriteEntryAsync(entry, cancellationToken);
-        }, cancellationToken);
+                await writer.WriteEntryAsync(entry, cancellationToken);
+            },
+            cancellationToken
+        );
         if (!isRenamed)
         {
             throw Reject(path, "exactly one image");
@@ -135,12 +151,14 @@ public static class ImageArchive
     }
 
     private static string[] GetNames(JsonNode manifest) =>
-    [
-        .. ImageDigest.GetItems(manifest).OfType<JsonObject>()
-            .SelectMany(static i => ImageDigest.GetItems(i["RepoTags"]))
-            .Select(static n => n?.ToString())
-            .OfType<string>(),
-    ];
+        [
+            .. ImageDigest
+                .GetItems(manifest)
+                .OfType<JsonObject>()
+                .SelectMany(static i => ImageDigest.GetItems(i["RepoTags"]))
+                .Select(static n => n?.ToString())
+                .OfType<string>(),
+        ];
 
     internal static async Task ReadAsync(string path, Func<TarEntry, Task> use, CancellationToken cancellationToken)
     {
@@ -174,6 +192,6 @@ public static class ImageArchive
         }
     }
 
-    private static SwarmException Reject(string path, string expected = "images") => new(
-        SwarmErrorCode.InvalidArgument, $"{path} is not an archive with {expected}. Create one with 'docker save --output FILE IMAGE'");
+    private static SwarmException Reject(string path, string expected = "images") =>
+        new(SwarmErrorCode.InvalidArgument, $"{path} is not an archive with {expected}. Create one with 'docker save --output FILE IMAGE'");
 }

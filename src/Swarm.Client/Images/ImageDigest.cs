@@ -67,7 +67,12 @@ internal sealed class ImageDigest
         {
             if (config["Labels"] is JsonObject labels)
             {
-                foreach (string time in labels.Select(static l => l.Key).Where(static l => l.EndsWith(".created", StringComparison.Ordinal)).ToArray())
+                foreach (
+                    string time in labels
+                        .Select(static l => l.Key)
+                        .Where(static l => l.EndsWith(".created", StringComparison.Ordinal))
+                        .ToArray()
+                )
                 {
                     labels.Remove(time);
                 }
@@ -103,7 +108,8 @@ internal sealed class ImageDigest
         {
             string head = string.Create(
                 CultureInfo.InvariantCulture,
-                $"{entry.Name}\0{entry.EntryType}\0{(int)entry.Mode}\0{entry.Uid}:{entry.Gid}\0{entry.LinkName}\0{entry.Length}\0");
+                $"{entry.Name}\0{entry.EntryType}\0{(int)entry.Mode}\0{entry.Uid}:{entry.Gid}\0{entry.LinkName}\0{entry.Length}\0"
+            );
             hash.AppendData(Encoding.UTF8.GetBytes(head));
             while (entry.DataStream is { } data && await data.ReadAsync(buffer, cancellationToken) is > 0 and var count)
             {

@@ -34,7 +34,8 @@ public sealed class ImageOperations
         Stream archive,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(archive);
         using AsyncDuplexStreamingCall<LoadImagesRequest, NodeImagesResult> call = _calls.Images.Load(cancellationToken: cancellationToken);
@@ -60,13 +61,20 @@ public sealed class ImageOperations
         string path,
         IReadOnlyList<string>? nodeIds = null,
         IProgress<long>? sentBytes = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(path);
         ArchiveLayers layers = await ArchiveLayers.ReadAsync(path, cancellationToken);
-        var request = new ListImagesRequest { Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } }, WithLayers = true };
+        var request = new ListImagesRequest
+        {
+            Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } },
+            WithLayers = true,
+        };
         List<(string NodeId, IReadOnlyList<string> Known)> nodes = [];
-        await foreach (NodeImagesResult node in ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken))
+        await foreach (
+            NodeImagesResult node in ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken)
+        )
         {
             // A node that does not respond has no images here. Its error is the result of the transfer.
             nodes.Add((node.NodeId, layers.FindKnownFiles([.. node.Images.Select(static i => i.Layers)])));
@@ -78,7 +86,9 @@ public sealed class ImageOperations
         {
             IReadOnlyList<string> known = same.First().Known;
             await using Stream archive = await layers.OpenWithoutAsync(known, cancellationToken);
-            await foreach (NodeImagesResult node in LoadAsync(archive, [.. same.Select(static n => n.NodeId)], total.Start(), cancellationToken))
+            await foreach (
+                NodeImagesResult node in LoadAsync(archive, [.. same.Select(static n => n.NodeId)], total.Start(), cancellationToken)
+            )
             {
                 if (node.Error.Length == 0 || known.Count == 0)
                 {
@@ -109,9 +119,16 @@ public sealed class ImageOperations
     /// <returns>The images of each node.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
     public IAsyncEnumerable<NodeImagesResult> ListAsync(
-        string? name = null, IReadOnlyList<string>? nodeIds = null, CancellationToken cancellationToken = default)
+        string? name = null,
+        IReadOnlyList<string>? nodeIds = null,
+        CancellationToken cancellationToken = default
+    )
     {
-        var request = new ListImagesRequest { Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } }, Name = name ?? "" };
+        var request = new ListImagesRequest
+        {
+            Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } },
+            Name = name ?? "",
+        };
         return ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken);
     }
 
@@ -123,15 +140,26 @@ public sealed class ImageOperations
     /// <returns>The result of each node. It has no images if the node did not have the image.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
     public IAsyncEnumerable<NodeImagesResult> RemoveAsync(
-        string name, bool force = false, IReadOnlyList<string>? nodeIds = null, CancellationToken cancellationToken = default)
+        string name,
+        bool force = false,
+        IReadOnlyList<string>? nodeIds = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        var request = new RemoveImageRequest { Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } }, Name = name, Force = force };
+        var request = new RemoveImageRequest
+        {
+            Nodes = new ImageNodes { NodeIds = { nodeIds ?? [] } },
+            Name = name,
+            Force = force,
+        };
         return ReadAsync(() => _calls.Images.Remove(request, cancellationToken: cancellationToken), cancellationToken);
     }
 
     private static async IAsyncEnumerable<NodeImagesResult> ReadAsync(
-        Func<AsyncServerStreamingCall<NodeImagesResult>> start, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Func<AsyncServerStreamingCall<NodeImagesResult>> start,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         using AsyncServerStreamingCall<NodeImagesResult> call = start();
         while (await MoveNextAsync(call.ResponseStream, cancellationToken))
@@ -145,7 +173,8 @@ public sealed class ImageOperations
         Stream archive,
         ImageNodes nodes,
         IProgress<long>? sentBytes,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         byte[] chunk = new byte[ChunkBytes];
         long sent = 0;

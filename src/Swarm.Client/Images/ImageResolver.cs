@@ -43,7 +43,8 @@ public sealed class ImageResolver : IDisposable
         _time = time ?? TimeProvider.System;
         _client = new HttpClient(handler ?? new SocketsHttpHandler { Proxy = new RegistryProxy(HttpClient.DefaultProxy) })
         {
-            MaxResponseContentBufferSize = MaxResponseBytes, Timeout = Timeout.InfiniteTimeSpan,
+            MaxResponseContentBufferSize = MaxResponseBytes,
+            Timeout = Timeout.InfiniteTimeSpan,
         };
     }
 
@@ -60,7 +61,10 @@ public sealed class ImageResolver : IDisposable
     /// registry did not respond.
     /// </exception>
     public async Task<ResolvedImage> ResolveAsync(
-        string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default)
+        string image,
+        RegistryCredentials? credentials = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(image);
         ImageReference name = ImageReference.Parse(image);
@@ -73,8 +77,11 @@ public sealed class ImageResolver : IDisposable
         string tagged = image.EndsWith(":" + name.Tag, StringComparison.Ordinal) ? image : $"{image}:{name.Tag}";
 
         // The variants of ARM have too many names to compare them.
-        IEnumerable<Platform> platforms = manifest.Platforms.Select(
-            static p => new Platform { Os = p.Os, Architecture = p.Architecture == "arm" ? "" : p.Architecture });
+        IEnumerable<Platform> platforms = manifest.Platforms.Select(static p => new Platform
+        {
+            Os = p.Os,
+            Architecture = p.Architecture == "arm" ? "" : p.Architecture,
+        });
         return new ResolvedImage($"{tagged}@{manifest.Digest}", [.. platforms]);
     }
 
@@ -85,44 +92,59 @@ public sealed class ImageResolver : IDisposable
     /// <returns>The manifest.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="ResolveAsync"/>.</exception>
     internal Task<ImageManifest> InspectAsync(
-        string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default) =>
-        ReadAsync(image, ImageReference.Parse(image), credentials, readsConfig: true, cancellationToken);
+        string image,
+        RegistryCredentials? credentials = null,
+        CancellationToken cancellationToken = default
+    ) => ReadAsync(image, ImageReference.Parse(image), credentials, readsConfig: true, cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
-    private static SwarmException Reject(string image, ImageReference name, HttpStatusCode status) => status switch
-    {
-        HttpStatusCode.NotFound => new(SwarmErrorCode.NotFound, $"the registry {name.Registry} has no image {image}"),
-        HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
-            SwarmErrorCode.NotFound, $"the registry {name.Registry} has no image {image}, or it needs other credentials"),
-        _ => new(SwarmErrorCode.Unavailable, $"the registry {name.Registry} returned no digest for {image} (status {(int)status})"),
-    };
+    private static SwarmException Reject(string image, ImageReference name, HttpStatusCode status) =>
+        status switch
+        {
+            HttpStatusCode.NotFound => new(SwarmErrorCode.NotFound, $"the registry {name.Registry} has no image {image}"),
+            HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
+                SwarmErrorCode.NotFound,
+                $"the registry {name.Registry} has no image {image}, or it needs other credentials"
+            ),
+            _ => new(SwarmErrorCode.Unavailable, $"the registry {name.Registry} returned no digest for {image} (status {(int)status})"),
+        };
 
-    private static IEnumerable<ImagePlatform> ReadPlatforms(JsonElement manifests) => manifests.EnumerateArray()
-        .Select(static entry => entry.TryGetProperty("platform", out JsonElement platform) ? ReadPlatform(platform) : null)
-        .OfType<ImagePlatform>();
+    private static IEnumerable<ImagePlatform> ReadPlatforms(JsonElement manifests) =>
+        manifests
+            .EnumerateArray()
+            .Select(static entry => entry.TryGetProperty("platform", out JsonElement platform) ? ReadPlatform(platform) : null)
+            .OfType<ImagePlatform>();
 
     // Entries without a platform contain signatures and similar data.
     private static ImagePlatform? ReadPlatform(JsonElement platform)
     {
         string system = GetText(platform, "os");
-        return system is "" or "unknown" ? null : new ImagePlatform(system, GetText(platform, "architecture"), GetText(platform, "variant"));
+        return system is "" or "unknown"
+            ? null
+            : new ImagePlatform(system, GetText(platform, "architecture"), GetText(platform, "variant"));
     }
 
     private static string GetText(JsonElement element, string name) =>
         element.TryGetProperty(name, out JsonElement value) ? value.GetString() ?? "" : "";
 
     private async Task<ImageManifest> ReadAsync(
-        string image, ImageReference name, RegistryCredentials? credentials, bool readsConfig, CancellationToken cancellationToken)
+        string image,
+        ImageReference name,
+        RegistryCredentials? credentials,
+        bool readsConfig,
+        CancellationToken cancellationToken
+    )
     {
         using var limit = new CancellationTokenSource(_timeout, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            using HttpResponseMessage response = await GetAsync(
-                name, "manifests/" + name.PullTag, credentials, end.Token);
-            string digest = response.Headers.TryGetValues(DigestHeader, out IEnumerable<string>? digests) ? digests.First() : name.Digest ?? "";
+            using HttpResponseMessage response = await GetAsync(name, "manifests/" + name.PullTag, credentials, end.Token);
+            string digest = response.Headers.TryGetValues(DigestHeader, out IEnumerable<string>? digests)
+                ? digests.First()
+                : name.Digest ?? "";
             if (!response.IsSuccessStatusCode || digest.Length == 0)
             {
                 throw Reject(image, name, response.StatusCode);
@@ -135,8 +157,10 @@ public sealed class ImageResolver : IDisposable
                 digest,
                 content.Length,
                 manifest.RootElement.TryGetProperty("manifests", out JsonElement entries) && entries.ValueKind == JsonValueKind.Array
-                    ? [.. ReadPlatforms(entries)]
-                    : readsConfig ? await ReadConfigAsync(name, manifest.RootElement, credentials, end.Token) : []);
+                        ? [.. ReadPlatforms(entries)]
+                    : readsConfig ? await ReadConfigAsync(name, manifest.RootElement, credentials, end.Token)
+                    : []
+            );
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)
         {
@@ -146,13 +170,21 @@ public sealed class ImageResolver : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                string.Create(CultureInfo.InvariantCulture, $"the registry {name.Registry} did not respond within {_timeout.TotalSeconds:0.###} s"));
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"the registry {name.Registry} did not respond within {_timeout.TotalSeconds:0.###} s"
+                )
+            );
         }
     }
 
     // The manifest of an image for one platform does not contain the platform. The configuration of the image does.
     private async Task<IReadOnlyList<ImagePlatform>> ReadConfigAsync(
-        ImageReference name, JsonElement manifest, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        ImageReference name,
+        JsonElement manifest,
+        RegistryCredentials? credentials,
+        CancellationToken cancellationToken
+    )
     {
         string digest = manifest.TryGetProperty("config", out JsonElement config) ? GetText(config, "digest") : "";
         if (digest.Length == 0)
@@ -171,7 +203,11 @@ public sealed class ImageResolver : IDisposable
     }
 
     private async Task<HttpResponseMessage> GetAsync(
-        ImageReference name, string part, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        ImageReference name,
+        string part,
+        RegistryCredentials? credentials,
+        CancellationToken cancellationToken
+    )
     {
         string host = name.Registry == ImageReference.DefaultRegistry ? "registry-1.docker.io" : name.Registry;
         string path = $"{host}/v2/{name.Repository}/{part}";
@@ -188,8 +224,10 @@ public sealed class ImageResolver : IDisposable
             response = await SendAsync(address, null, cancellationToken);
         }
 
-        if (response.StatusCode != HttpStatusCode.Unauthorized
-            || await RegistryLogin.GetAsync(_client, response, credentials, cancellationToken) is not { } login)
+        if (
+            response.StatusCode != HttpStatusCode.Unauthorized
+            || await RegistryLogin.GetAsync(_client, response, credentials, cancellationToken) is not { } login
+        )
         {
             return response;
         }

@@ -19,14 +19,20 @@ internal static partial class RegistryLogin
     /// <exception cref="HttpRequestException">The server of the tokens did not respond.</exception>
     /// <exception cref="JsonException">The response contains no JSON.</exception>
     public static async Task<AuthenticationHeaderValue?> GetAsync(
-        HttpClient client, HttpResponseMessage rejection, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        HttpClient client,
+        HttpResponseMessage rejection,
+        RegistryCredentials? credentials,
+        CancellationToken cancellationToken
+    )
     {
         AuthenticationHeaderValue? password = credentials is { Username.Length: > 0 }
             ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{credentials.Username}:{credentials.Password}")))
             : null;
-        AuthenticationHeaderValue? challenge = rejection.Headers.WwwAuthenticate
-            .FirstOrDefault(static c => string.Equals(c.Scheme, "Bearer", StringComparison.OrdinalIgnoreCase));
-        Dictionary<string, string> fields = Field().Matches(challenge?.Parameter ?? "")
+        AuthenticationHeaderValue? challenge = rejection.Headers.WwwAuthenticate.FirstOrDefault(static c =>
+            string.Equals(c.Scheme, "Bearer", StringComparison.OrdinalIgnoreCase)
+        );
+        Dictionary<string, string> fields = Field()
+            .Matches(challenge?.Parameter ?? "")
             .DistinctBy(static m => m.Groups["name"].Value, StringComparer.OrdinalIgnoreCase)
             .ToDictionary(static m => m.Groups["name"].Value, static m => m.Groups["value"].Value, StringComparer.OrdinalIgnoreCase);
         if (!fields.TryGetValue("realm", out string? realm) || !Uri.TryCreate(realm, UriKind.Absolute, out Uri? server))
@@ -35,7 +41,11 @@ internal static partial class RegistryLogin
         }
 
         using HttpRequestMessage request = CreateRequest(
-            server, fields.GetValueOrDefault("service", ""), fields.GetValueOrDefault("scope", ""), credentials?.IdentityToken ?? "");
+            server,
+            fields.GetValueOrDefault("service", ""),
+            fields.GetValueOrDefault("scope", ""),
+            credentials?.IdentityToken ?? ""
+        );
         request.Headers.Authorization = password;
         using HttpResponseMessage response = await client.SendAsync(request, cancellationToken);
         if (!response.IsSuccessStatusCode)
@@ -44,8 +54,10 @@ internal static partial class RegistryLogin
         }
 
         using JsonDocument json = JsonDocument.Parse(await response.Content.ReadAsStringAsync(cancellationToken));
-        string? token = json.RootElement.TryGetProperty("token", out JsonElement value)
-            || json.RootElement.TryGetProperty("access_token", out value) ? value.GetString() : null;
+        string? token =
+            json.RootElement.TryGetProperty("token", out JsonElement value) || json.RootElement.TryGetProperty("access_token", out value)
+                ? value.GetString()
+                : null;
         return token is null ? null : new AuthenticationHeaderValue("Bearer", token);
     }
 
@@ -55,17 +67,24 @@ internal static partial class RegistryLogin
         {
             return new HttpRequestMessage(HttpMethod.Post, server)
             {
-                Content = new FormUrlEncodedContent(new Dictionary<string, string>(StringComparer.Ordinal)
-                {
-                    ["grant_type"] = "refresh_token", ["client_id"] = "swarm", ["refresh_token"] = identityToken,
-                    ["service"] = service, ["scope"] = scope,
-                }),
+                Content = new FormUrlEncodedContent(
+                    new Dictionary<string, string>(StringComparer.Ordinal)
+                    {
+                        ["grant_type"] = "refresh_token",
+                        ["client_id"] = "swarm",
+                        ["refresh_token"] = identityToken,
+                        ["service"] = service,
+                        ["scope"] = scope,
+                    }
+                ),
             };
         }
 
         string separator = server.Query.Length > 0 ? "&" : "?";
         return new HttpRequestMessage(
-            HttpMethod.Get, new Uri($"{server}{separator}service={Uri.EscapeDataString(service)}&scope={Uri.EscapeDataString(scope)}"));
+            HttpMethod.Get,
+            new Uri($"{server}{separator}service={Uri.EscapeDataString(service)}&scope={Uri.EscapeDataString(scope)}")
+        );
     }
 
     [GeneratedRegex("(?<name>[A-Za-z_]+)=\"(?<value>[^\"]*)\"")]

@@ -49,7 +49,12 @@ public sealed class JobOperations
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(argument);
-        var request = new StartJobRequest { Job = name, Id = SystemIdGenerator.Instance.NewId(), Argument = argument };
+        var request = new StartJobRequest
+        {
+            Job = name,
+            Id = SystemIdGenerator.Instance.NewId(),
+            Argument = argument,
+        };
         await RepeatAsync(() => _calls.Jobs.StartAsync(request, cancellationToken: cancellationToken), State.Waiting, cancellationToken);
         return request.Id;
     }
@@ -69,7 +74,10 @@ public sealed class JobOperations
         ArgumentException.ThrowIfNullOrEmpty(id);
         var request = new GetJobRunRequest { Job = name, Id = id };
         RequestedRun run = await RepeatAsync(
-            () => _calls.Jobs.GetRunAsync(request, cancellationToken: cancellationToken), State.Succeeded, cancellationToken);
+            () => _calls.Jobs.GetRunAsync(request, cancellationToken: cancellationToken),
+            State.Succeeded,
+            cancellationToken
+        );
         if (run.State != State.Succeeded)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"run {run.Run} of the job '{name}' has failed: {run.Error}")
@@ -96,8 +104,14 @@ public sealed class JobOperations
 
                 responded = _calls.Time.GetTimestamp();
             }
-            catch (SwarmException e) when (_calls.Time.GetElapsedTime(responded) < MaxOutage && e.Code
-                is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.DeadlineExceeded)
+            catch (SwarmException e)
+                when (_calls.Time.GetElapsedTime(responded) < MaxOutage
+                    && e.Code
+                        is SwarmErrorCode.Unavailable
+                            or SwarmErrorCode.NotLeader
+                            or SwarmErrorCode.OutcomeUnknown
+                            or SwarmErrorCode.DeadlineExceeded
+                )
             {
                 // The id of the request makes it safe to repeat each call.
             }

@@ -35,13 +35,16 @@ public sealed class LogOperations
     public async IAsyncEnumerable<LogMessage> ReadAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         // In SwarmKit's API, a positive number skips the first lines.
         options = options is { Tail: > 0 } ? options.WithTail(LogTail.Last(options.Tail)) : options;
         var request = new SubscribeLogsRequest { Selector = selector, Options = options ?? new LogSubscriptionOptions() };
-        using AsyncServerStreamingCall<SubscribeLogsMessage> call =
-            _calls.Logs.SubscribeLogs(request, cancellationToken: cancellationToken);
+        using AsyncServerStreamingCall<SubscribeLogsMessage> call = _calls.Logs.SubscribeLogs(
+            request,
+            cancellationToken: cancellationToken
+        );
         while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken))
         {
             foreach (LogMessage message in call.ResponseStream.Current.Messages)
@@ -61,7 +64,10 @@ public sealed class LogOperations
     /// <returns>The log lines.</returns>
     /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
     public IAsyncEnumerable<LogMessage> ReadSortedAsync(
-        LogSelector selector, LogSubscriptionOptions? options = null, CancellationToken cancellationToken = default)
+        LogSelector selector,
+        LogSubscriptionOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         IAsyncEnumerable<LogMessage> messages = ReadAsync(selector, options, cancellationToken);
         return options is { Follow: true } ? messages : LogSorter.SortAsync(messages, MaxSortedBytes);

@@ -11,9 +11,7 @@ namespace Swarm.Client;
 public sealed class NetworkOperations : ObjectOperations<Network, Filters>
 {
     internal NetworkOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Network)
-    {
-    }
+        : base(calls, ObjectKind.Network) { }
 
     /// <summary>Creates a network.</summary>
     /// <param name="spec">The spec of the network, for example from <see cref="Specs.NetworkBuilder.Overlay"/>.</param>
@@ -21,16 +19,17 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     /// <returns>The network as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public async Task<Network> CreateAsync(NetworkSpec spec, CancellationToken cancellationToken = default) =>
-        (await CallAsync(Control.CreateNetworkAsync(
-            new CreateNetworkRequest { Spec = spec }, cancellationToken: cancellationToken))).Network;
+        (
+            await CallAsync(Control.CreateNetworkAsync(new CreateNetworkRequest { Spec = spec }, cancellationToken: cancellationToken))
+        ).Network;
 
     /// <summary>Removes a network.</summary>
     /// <param name="id">The id of the network.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the network is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => CallAsync(
-        Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+        CallAsync(Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
     /// Watches networks. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
@@ -42,8 +41,11 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Network>> WatchAsync(
-        string? network = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(network, namePrefix, options, cancellationToken);
+        string? network = null,
+        string? namePrefix = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(network, namePrefix, options, cancellationToken);
 
     private protected override async Task<Network> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetNetworkAsync(new() { NetworkId = id }, cancellationToken: cancellationToken))).Network;

@@ -11,9 +11,7 @@ namespace Swarm.Client;
 public sealed class NodeOperations : ObjectOperations<Node, Filters>
 {
     internal NodeOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Node)
-    {
-    }
+        : base(calls, ObjectKind.Node) { }
 
     /// <summary>
     /// Changes the spec of a node. If another client changes the node at the same time, the method reads it again and retries, up to 20
@@ -25,11 +23,22 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <returns>The node as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
     public Task<Node> UpdateAsync(string id, Action<NodeSpec> change, CancellationToken cancellationToken = default) =>
-        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
-        {
-            var request = new UpdateNodeRequest { NodeId = id, NodeVersion = stored.Meta.Version, Spec = spec };
-            return (await CallAsync(Control.UpdateNodeAsync(request, cancellationToken: cancellationToken))).Node;
-        }, cancellationToken);
+        ChangeAsync(
+            id,
+            static stored => stored.Spec,
+            change,
+            async (stored, spec) =>
+            {
+                var request = new UpdateNodeRequest
+                {
+                    NodeId = id,
+                    NodeVersion = stored.Meta.Version,
+                    Spec = spec,
+                };
+                return (await CallAsync(Control.UpdateNodeAsync(request, cancellationToken: cancellationToken))).Node;
+            },
+            cancellationToken
+        );
 
     /// <summary>Removes a node. Its tasks become ORPHANED, and their services replace them.</summary>
     /// <param name="id">The id of the node.</param>
@@ -37,8 +46,8 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the node is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The node is a manager, is READY or does not exist, or the call failed.</exception>
-    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) => CallAsync(
-        Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
+        CallAsync(Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
 
     /// <summary>
     /// Watches nodes. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
@@ -49,8 +58,10 @@ public sealed class NodeOperations : ObjectOperations<Node, Filters>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The node does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Node>> WatchAsync(
-        string? node = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(node, namePrefix: null, options, cancellationToken);
+        string? node = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(node, namePrefix: null, options, cancellationToken);
 
     private protected override async Task<Node> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetNodeAsync(new() { NodeId = id }, cancellationToken: cancellationToken))).Node;

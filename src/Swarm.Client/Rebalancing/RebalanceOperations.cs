@@ -30,7 +30,10 @@ public sealed class RebalanceOperations
     /// <returns>The moves, the number of tasks on each node before and after them, and the services whose tasks do not move.</returns>
     /// <exception cref="SwarmException">A service does not exist, the leader does not support this, or a call failed.</exception>
     public async Task<RebalancePlan> GetPlanAsync(
-        IEnumerable<string>? services = null, int maxMoves = 100, CancellationToken cancellationToken = default)
+        IEnumerable<string>? services = null,
+        int maxMoves = 100,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxMoves, 1);
         var request = new GetRebalancePlanRequest { MaxMoves = (uint)maxMoves };
@@ -67,15 +70,15 @@ public sealed class RebalanceOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The progress. Its state is <c>None</c> if there was no request.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
-    public Task<RebalanceStatus> GetStatusAsync(CancellationToken cancellationToken = default) => CallAsync(
-        _calls.Rebalancing.GetStatusAsync(new GetRebalanceStatusRequest(), cancellationToken: cancellationToken));
+    public Task<RebalanceStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(_calls.Rebalancing.GetStatusAsync(new GetRebalanceStatusRequest(), cancellationToken: cancellationToken));
 
     /// <summary>Prevents that more moves start. Moves in progress continue.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The progress.</returns>
     /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
-    public Task<RebalanceStatus> StopAsync(CancellationToken cancellationToken = default) => CallAsync(
-        _calls.Rebalancing.StopAsync(new StopRebalanceRequest(), cancellationToken: cancellationToken));
+    public Task<RebalanceStatus> StopAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(_calls.Rebalancing.StopAsync(new StopRebalanceRequest(), cancellationToken: cancellationToken));
 
     /// <summary>Waits until all moves have ended.</summary>
     /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>

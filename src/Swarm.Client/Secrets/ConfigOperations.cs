@@ -12,9 +12,7 @@ namespace Swarm.Client;
 public sealed class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
 {
     internal ConfigOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Config)
-    {
-    }
+        : base(calls, ObjectKind.Config) { }
 
     /// <inheritdoc/>
     public override async Task<Config> CreateAsync(ConfigSpec spec, CancellationToken cancellationToken = default) =>
@@ -22,11 +20,22 @@ public sealed class ConfigOperations : DataOperations<Config, ConfigSpec, Filter
 
     /// <inheritdoc/>
     public override Task<Config> UpdateAsync(string id, Action<ConfigSpec> change, CancellationToken cancellationToken = default) =>
-        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
-        {
-            var request = new UpdateConfigRequest { ConfigId = id, ConfigVersion = stored.Meta.Version, Spec = spec };
-            return (await CallAsync(Control.UpdateConfigAsync(request, cancellationToken: cancellationToken))).Config;
-        }, cancellationToken);
+        ChangeAsync(
+            id,
+            static stored => stored.Spec,
+            change,
+            async (stored, spec) =>
+            {
+                var request = new UpdateConfigRequest
+                {
+                    ConfigId = id,
+                    ConfigVersion = stored.Meta.Version,
+                    Spec = spec,
+                };
+                return (await CallAsync(Control.UpdateConfigAsync(request, cancellationToken: cancellationToken))).Config;
+            },
+            cancellationToken
+        );
 
     /// <inheritdoc/>
     public override Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
@@ -46,5 +55,10 @@ public sealed class ConfigOperations : DataOperations<Config, ConfigSpec, Filter
     private protected override Annotations GetAnnotations(ConfigSpec spec) => spec.Annotations;
 
     private protected override ConfigSpec CreateSpec(Config latest, Annotations annotations, ByteString data) =>
-        new() { Annotations = annotations, Data = data, Templating = latest.Spec.Templating };
+        new()
+        {
+            Annotations = annotations,
+            Data = data,
+            Templating = latest.Spec.Templating,
+        };
 }

@@ -19,9 +19,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     private const int MaxTries = 5;
 
     private protected DataOperations(ApiCalls calls, ObjectKind kind)
-        : base(calls, kind)
-    {
-    }
+        : base(calls, kind) { }
 
     /// <summary>Creates a secret or config.</summary>
     /// <param name="spec">The name, labels and data.</param>
@@ -58,8 +56,11 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="SwarmException">The object does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<T>> WatchAsync(
-        string? reference = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(reference, namePrefix, options, cancellationToken);
+        string? reference = null,
+        string? namePrefix = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(reference, namePrefix, options, cancellationToken);
 
     /// <summary>
     /// Creates the next version of a secret or config, with the same labels. The managers then update the services that follow the latest version.
@@ -124,7 +125,11 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     /// <param name="cancellationToken">Cancels the calls. Some versions can be removed already.</param>
     /// <returns>The names of the removed versions.</returns>
     /// <exception cref="SwarmException">The object does not exist, or a call failed.</exception>
-    public async Task<IReadOnlyList<string>> RemoveOldVersionsAsync(string reference, int keep, CancellationToken cancellationToken = default)
+    public async Task<IReadOnlyList<string>> RemoveOldVersionsAsync(
+        string reference,
+        int keep,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(reference);
         ArgumentOutOfRangeException.ThrowIfLessThan(keep, 1);
@@ -146,15 +151,17 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     }
 
     /// <summary>Creates the next version with other labels and settings. The spec does not change: the version gets a copy of it.</summary>
-    internal Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) => CreateNextAsync(
-        reference,
-        (_, annotations) =>
-        {
-            TSpec next = spec.Clone();
-            DataVersion.Of(annotations).ApplyTo(GetAnnotations(next));
-            return next;
-        },
-        cancellationToken);
+    internal Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
+        CreateNextAsync(
+            reference,
+            (_, annotations) =>
+            {
+                TSpec next = spec.Clone();
+                DataVersion.Of(annotations).ApplyTo(GetAnnotations(next));
+                return next;
+            },
+            cancellationToken
+        );
 
     /// <summary>
     /// Finds the object for a new reference in a service. The name of the first version means the latest version. An id and the name of a
@@ -194,7 +201,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
                     $"the cluster manages the secret {latest.Name}, so you cannot update it: to replace its key, remove it. "
-                        + $"To use your own certificate, set the label {GatewayLabels.Certificate} of the service");
+                        + $"To use your own certificate, set the label {GatewayLabels.Certificate} of the service"
+                );
             }
 
             DataVersion next = DataVersion.GetNext(versions);
@@ -203,7 +211,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
                     $"the name {next.ObjectName} of the new version has more than {SwarmNames.MaxSecretName} characters: "
-                        + $"create a {KindName} with a shorter name");
+                        + $"create a {KindName} with a shorter name"
+                );
             }
 
             Annotations annotations = latest.GetAnnotations()!.Clone();

@@ -13,9 +13,7 @@ namespace Swarm.Client;
 public sealed class SecretOperations : DataOperations<Secret, SecretSpec, Filters>
 {
     internal SecretOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Secret)
-    {
-    }
+        : base(calls, ObjectKind.Secret) { }
 
     /// <inheritdoc/>
     public override async Task<Secret> CreateAsync(SecretSpec spec, CancellationToken cancellationToken = default) =>
@@ -23,11 +21,22 @@ public sealed class SecretOperations : DataOperations<Secret, SecretSpec, Filter
 
     /// <inheritdoc/>
     public override Task<Secret> UpdateAsync(string id, Action<SecretSpec> change, CancellationToken cancellationToken = default) =>
-        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
-        {
-            var request = new UpdateSecretRequest { SecretId = id, SecretVersion = stored.Meta.Version, Spec = spec };
-            return (await CallAsync(Control.UpdateSecretAsync(request, cancellationToken: cancellationToken))).Secret;
-        }, cancellationToken);
+        ChangeAsync(
+            id,
+            static stored => stored.Spec,
+            change,
+            async (stored, spec) =>
+            {
+                var request = new UpdateSecretRequest
+                {
+                    SecretId = id,
+                    SecretVersion = stored.Meta.Version,
+                    Spec = spec,
+                };
+                return (await CallAsync(Control.UpdateSecretAsync(request, cancellationToken: cancellationToken))).Secret;
+            },
+            cancellationToken
+        );
 
     /// <inheritdoc/>
     public override Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
@@ -48,6 +57,14 @@ public sealed class SecretOperations : DataOperations<Secret, SecretSpec, Filter
 
     private protected override SecretSpec CreateSpec(Secret latest, Annotations annotations, ByteString data) =>
         latest.Spec.Driver is { } driver
-            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the driver {driver.Name} provides the data of this secret: change the data there")
-            : new() { Annotations = annotations, Data = data, Templating = latest.Spec.Templating };
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the driver {driver.Name} provides the data of this secret: change the data there"
+            )
+            : new()
+            {
+                Annotations = annotations,
+                Data = data,
+                Templating = latest.Spec.Templating,
+            };
 }

@@ -43,8 +43,10 @@ public sealed class ServiceHandle
     /// The service does not converge. The message contains the reason. See <see cref="ServiceOperations.WaitAsync"/>.
     /// </exception>
     public Task<ServiceProgress> WaitAsync(
-        ServiceWaitOptions? options = null, IProgress<ServiceProgress>? progress = null, CancellationToken cancellationToken = default) =>
-        _services.WaitAsync(Id, options, progress, cancellationToken);
+        ServiceWaitOptions? options = null,
+        IProgress<ServiceProgress>? progress = null,
+        CancellationToken cancellationToken = default
+    ) => _services.WaitAsync(Id, options, progress, cancellationToken);
 
     /// <summary>Replaces the spec of the service. If another client changes the service at the same time, the method retries.</summary>
     /// <param name="change">

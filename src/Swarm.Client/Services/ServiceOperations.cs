@@ -57,7 +57,9 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         ArgumentNullException.ThrowIfNull(spec);
         var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
         return new ServiceHandle(
-            this, (await CallAsync(Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+            this,
+            (await CallAsync(Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service
+        );
     }
 
     /// <summary>
@@ -79,7 +81,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
                 change(spec);
                 return spec;
             },
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -93,8 +96,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
     /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<ServiceHandle> UpdateAsync(
-        string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
+    public Task<ServiceHandle> UpdateAsync(string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
         return ReadModifyWriteAsync(async () =>
@@ -102,7 +104,14 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
             Service service = await ResolveAsync(id, cancellationToken);
             ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
             return await SendUpdateAsync(
-                new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec }, cancellationToken);
+                new UpdateServiceRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version,
+                    Spec = spec,
+                },
+                cancellationToken
+            );
         });
     }
 
@@ -121,7 +130,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         ArgumentNullException.ThrowIfNull(change);
         ServiceSpec desired = service.Spec.Clone();
         change(desired);
-        bool isPaused = service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        bool isPaused =
+            service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
         if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
         {
             return false;
@@ -147,7 +157,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
-                        + $"\"swarmctl service history {name}\" lists its revisions");
+                        + $"\"swarmctl service history {name}\" lists its revisions"
+                );
             }
 
             return await SendUpdateAsync(
@@ -158,7 +169,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
                     Spec = service.Spec,
                     Rollback = UpdateServiceRequest.Types.Rollback.Previous,
                 },
-                cancellationToken);
+                cancellationToken
+            );
         });
 
     /// <summary>Restores an earlier spec of a service.</summary>
@@ -176,12 +188,15 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
             Service service = await ResolveAsync(id, cancellationToken);
             var request = new RollBackToRevisionRequest
             {
-                ServiceId = service.Id, ServiceVersion = service.Meta.Version.Index, Revision = revision,
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version.Index,
+                Revision = revision,
             };
             try
             {
                 RollBackToRevisionResponse response = await CallAsync(
-                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken));
+                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken)
+                );
                 return new ServiceHandle(this, response.Service);
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
@@ -205,7 +220,9 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <returns>The counts, in the order of the ids. The counts are zero for a service that does not exist.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public async Task<IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus>> GetStatusesAsync(
-        IEnumerable<string> ids, CancellationToken cancellationToken = default)
+        IEnumerable<string> ids,
+        CancellationToken cancellationToken = default
+    )
     {
         var request = new ListServiceStatusesRequest { Services = { ids } };
         return (await CallAsync(Control.ListServiceStatusesAsync(request, cancellationToken: cancellationToken))).Statuses;
@@ -264,9 +281,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         Service service = await ResolveAsync(id, cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Service>? services = StartOrder.GetServices(service.Spec.Annotations).Count > 0
-            ? await ListAsync(cancellationToken: cancellationToken)
-            : null;
+        IReadOnlyList<Service>? services =
+            StartOrder.GetServices(service.Spec.Annotations).Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
         if (ScaledReplicas.FindRange(service.Spec) is not null)
         {
@@ -310,8 +326,14 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         string id,
         ServiceWaitOptions? options = null,
         IProgress<ServiceProgress>? progress = null,
-        CancellationToken cancellationToken = default) => await _waiter.WaitForConvergenceAsync(
-            await FindIdAsync(id, cancellationToken), options ?? new ServiceWaitOptions(), progress, cancellationToken);
+        CancellationToken cancellationToken = default
+    ) =>
+        await _waiter.WaitForConvergenceAsync(
+            await FindIdAsync(id, cancellationToken),
+            options ?? new ServiceWaitOptions(),
+            progress,
+            cancellationToken
+        );
 
     /// <summary>
     /// Watches services. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
@@ -323,8 +345,11 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="SwarmException">The service does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
-        string? service = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(service, namePrefix, options, cancellationToken);
+        string? service = null,
+        string? namePrefix = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(service, namePrefix, options, cancellationToken);
 
     private async Task<ServiceHistory> ReadHistoryAsync(Service service, CancellationToken cancellationToken)
     {
@@ -332,11 +357,15 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         {
             Filters = new()
             {
-                NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id), ScalingRecords.GetName(service.Id), ChangeRecords.GetNamePrefix(service.Id) },
+                NamePrefixes =
+                {
+                    ServiceRevisions.GetNamePrefix(service.Id),
+                    ScalingRecords.GetName(service.Id),
+                    ChangeRecords.GetNamePrefix(service.Id),
+                },
             },
         };
-        ListResourcesResponse stored = await CallAsync(
-            Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
+        ListResourcesResponse stored = await CallAsync(Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
         return ServiceHistory.Of(service, stored.Resources);
     }
 
@@ -347,7 +376,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         ServiceSpec spec = history.Revisions.FirstOrDefault(r => r.Number == revision)?.Spec
             ?? throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the history of service {service.Spec.Annotations.Name} does not contain the spec of revision {revision}");
+                $"the history of service {service.Spec.Annotations.Name} does not contain the spec of revision {revision}"
+            );
 
         // The history contains no credentials for registries.
         if (spec.Task?.Container is { } container && service.Spec.Task?.Container?.PullOptions is { } credentials)
@@ -356,7 +386,14 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         }
 
         return await SendUpdateAsync(
-            new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec }, cancellationToken);
+            new UpdateServiceRequest
+            {
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version,
+                Spec = spec,
+            },
+            cancellationToken
+        );
     }
 
     // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.

@@ -28,7 +28,8 @@ public sealed class ServiceWaitOptions
         if (Timeout <= TimeSpan.Zero || PollInterval <= TimeSpan.Zero || StableFor < TimeSpan.Zero)
         {
             throw new ArgumentException(
-                $"Timeout ({Timeout}) and PollInterval ({PollInterval}) must be greater than 0, and StableFor ({StableFor}) must not be negative.");
+                $"Timeout ({Timeout}) and PollInterval ({PollInterval}) must be greater than 0, and StableFor ({StableFor}) must not be negative."
+            );
         }
     }
 

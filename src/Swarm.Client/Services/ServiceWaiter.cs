@@ -22,7 +22,11 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The progress at the end of the wait.</returns>
     public async Task<ServiceProgress> WaitForConvergenceAsync(
-        string id, ServiceWaitOptions options, IProgress<ServiceProgress>? progress, CancellationToken cancellationToken)
+        string id,
+        ServiceWaitOptions options,
+        IProgress<ServiceProgress>? progress,
+        CancellationToken cancellationToken
+    )
     {
         options.Validate();
         DateTimeOffset start = time.GetUtcNow();
@@ -96,7 +100,8 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 throw new SwarmException(
                     SwarmErrorCode.DeadlineExceeded,
                     $"the service is removed, but its task {TaskNaming.Name(running)} still runs after {Seconds(waited)} s. "
-                        + $"Check whether node {running.NodeId} is READY");
+                        + $"Check whether node {running.NodeId} is READY"
+                );
             }
 
             await Task.Delay(options.PollInterval, time, cancellationToken);
@@ -141,7 +146,8 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         string goal = seen.IsJob ? "have completed" : "are running";
         return new SwarmException(
             SwarmErrorCode.DeadlineExceeded,
-            $"service {seen.Name}: {seen.Updated}/{seen.Desired} tasks {goal} after {Seconds(waited)} s{reason}{advice}");
+            $"service {seen.Name}: {seen.Updated}/{seen.Desired} tasks {goal} after {Seconds(waited)} s{reason}{advice}"
+        );
     }
 
     private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("0", CultureInfo.InvariantCulture);

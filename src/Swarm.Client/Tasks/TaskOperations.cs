@@ -15,17 +15,15 @@ namespace Swarm.Client;
 public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
     internal TaskOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Task)
-    {
-    }
+        : base(calls, ObjectKind.Task) { }
 
     /// <summary>Removes a task.</summary>
     /// <param name="id">The id of the task.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the task is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The task does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => CallAsync(
-        Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
+        CallAsync(Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
     /// Explains the slot of a task in words: its current task, the reason why this task does not run, and how earlier tasks ended.
@@ -40,14 +38,12 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
         var operations = new ServiceOperations(Calls, this, Calls.Time);
-        IReadOnlyList<Service> services = task.ServiceId.Length == 0
-            ? []
-            : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
+        IReadOnlyList<Service> services =
+            task.ServiceId.Length == 0 ? [] : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Service>? others = StartOrder.GetServices(task.Annotations).Count > 0
-            ? await operations.ListAsync(cancellationToken: cancellationToken)
-            : null;
+        IReadOnlyList<Service>? others =
+            StartOrder.GetServices(task.Annotations).Count > 0 ? await operations.ListAsync(cancellationToken: cancellationToken) : null;
         return ServiceStory.OfTask(task, services is [Service service, ..] ? service : null, tasks, nodes, Calls.Time.GetUtcNow(), others);
     }
 
@@ -63,7 +59,11 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// The task does not run, its node does not support this, the program cannot start, the client may only read, or the call failed.
     /// </exception>
     public Task<TaskExec> ExecAsync(
-        string id, IReadOnlyList<string> command, ExecOptions? options = null, CancellationToken cancellationToken = default)
+        string id,
+        IReadOnlyList<string> command,
+        ExecOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(id);
         ArgumentNullException.ThrowIfNull(command);
@@ -92,10 +92,14 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// </returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a change of the leader.</exception>
     public async IAsyncEnumerable<UsageReport> ReadUsageAsync(
-        ReadUsageRequest? selection = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        ReadUsageRequest? selection = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         using AsyncServerStreamingCall<UsageReport> call = Calls.Usage.Read(
-            selection ?? new ReadUsageRequest(), cancellationToken: cancellationToken);
+            selection ?? new ReadUsageRequest(),
+            cancellationToken: cancellationToken
+        );
         while (await MoveNextAsync(call.ResponseStream, cancellationToken))
         {
             yield return call.ResponseStream.Current;
@@ -114,8 +118,11 @@ public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// The service or node does not exist, or no manager was reachable for too long.
     /// </exception>
     public IAsyncEnumerable<ObjectChange<ClusterTask>> WatchAsync(
-        string? service = null, string? node = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        ObjectWatch.WatchAsync(Calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
+        string? service = null,
+        string? node = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => ObjectWatch.WatchAsync(Calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
 
     private async Task<WatchScope<ClusterTask>> FindAsync(string? service, string? node, CancellationToken cancellationToken)
     {

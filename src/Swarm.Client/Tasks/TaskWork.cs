@@ -14,13 +14,16 @@ public static class TaskWork
     /// </summary>
     /// <param name="spec">The spec of the task, or null.</param>
     /// <returns>The text. As in Docker's tables, it has the digest of an image only if the image has no tag. Empty without a spec.</returns>
-    public static string GetName(TaskSpec? spec) => spec?.RuntimeCase switch
-    {
-        TaskSpec.RuntimeOneofCase.Container => WithoutDigest(spec.Container.Image),
-        TaskSpec.RuntimeOneofCase.Generic => GetProcess(spec)?.Command ?? Unpack<InProcessSpec>(spec.Generic.Payload)?.Name ?? spec.Generic.Kind,
-        TaskSpec.RuntimeOneofCase.Attachment => "attachment",
-        _ => "",
-    };
+    public static string GetName(TaskSpec? spec) =>
+        spec?.RuntimeCase switch
+        {
+            TaskSpec.RuntimeOneofCase.Container => WithoutDigest(spec.Container.Image),
+            TaskSpec.RuntimeOneofCase.Generic => GetProcess(spec)?.Command
+                ?? Unpack<InProcessSpec>(spec.Generic.Payload)?.Name
+                ?? spec.Generic.Kind,
+            TaskSpec.RuntimeOneofCase.Attachment => "attachment",
+            _ => "",
+        };
 
     /// <summary>Gets the process that a task runs.</summary>
     /// <param name="spec">The spec of the task, or null.</param>

@@ -44,8 +44,9 @@ public sealed class ServiceHistory
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(resources);
         Resource[] all = [.. resources];
-        IEnumerable<ServiceRevision> stored = all
-            .Where(r => r.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(r) == service.Id)
+        IEnumerable<ServiceRevision> stored = all.Where(r =>
+                r.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(r) == service.Id
+            )
             .Select(ServiceRevisions.Read)
             .OfType<ServiceRevision>();
         IReadOnlyList<ServiceRevision> revisions = ServiceRevisions.Complete(service, stored);
@@ -55,7 +56,8 @@ public sealed class ServiceHistory
             // A service that never changed has no stored revision. Only the record of its creation has the author and the time.
             revision.Author = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) ?? revision.Author;
             revision.RestoredBy = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: true) ?? "";
-            revision.CreatedAt ??= records.Find(r => r.Record.SpecVersion == revision.SpecVersion && r.Record.Action == ChangeRecord.Types.Action.Created)
+            revision.CreatedAt ??= records
+                .Find(r => r.Record.SpecVersion == revision.SpecVersion && r.Record.Action == ChangeRecord.Types.Action.Created)
                 .Resource?.Meta?.CreatedAt;
         }
 
@@ -67,11 +69,13 @@ public sealed class ServiceHistory
     /// <param name="number">The number.</param>
     /// <returns>The revision.</returns>
     /// <exception cref="SwarmException">NotFound: the history does not contain this number.</exception>
-    public ServiceRevision Get(ulong number) => Revisions.FirstOrDefault(r => r.Number == number)
+    public ServiceRevision Get(ulong number) =>
+        Revisions.FirstOrDefault(r => r.Number == number)
         ?? throw new SwarmException(
             SwarmErrorCode.NotFound,
             $"service {Service.Spec?.Annotations?.Name} has no revision {number}: "
-                + $"its history has the revisions {string.Join(", ", Revisions.Select(static r => r.Number))}");
+                + $"its history has the revisions {string.Join(", ", Revisions.Select(static r => r.Number))}"
+        );
 
     /// <summary>Gets the differences between the specs of two revisions.</summary>
     /// <param name="before">The number of the first revision.</param>
@@ -96,6 +100,7 @@ public sealed class ServiceHistory
             : Revisions.LastOrDefault(r => r.Number < Current)?.Number ?? Current;
     }
 
-    private Api.ServiceSpec GetSpec(ulong number) => Get(number).Spec
+    private Api.ServiceSpec GetSpec(ulong number) =>
+        Get(number).Spec
         ?? throw new SwarmException(SwarmErrorCode.NotFound, $"the spec of revision {number} was too large for the history");
 }

@@ -57,7 +57,10 @@ internal static class SpecFieldNames
     {
         int bracket = path.IndexOf('[', StringComparison.Ordinal);
         (string field, string key) = bracket < 0 ? (path, "") : (path[..bracket], path[(bracket + 1)..^1]);
-        (string start, string name) = Starts.FirstOrDefault(s => (field + ".").StartsWith(s.Start + ".", StringComparison.Ordinal), (Start: "", Name: ""));
+        (string start, string name) = Starts.FirstOrDefault(
+            s => (field + ".").StartsWith(s.Start + ".", StringComparison.Ordinal),
+            (Start: "", Name: "")
+        );
         IEnumerable<string> rest = field[start.Length..].Split('.').Select(static w => Words.GetValueOrDefault(w) ?? w.Replace('_', ' '));
         string text = string.Join(' ', rest.Prepend(name).Append(key).Where(static w => w.Length > 0));
         return text.Length > 0 ? text : path.Replace('.', ' ').Replace('_', ' ');

@@ -20,7 +20,10 @@ public static class SpecDifference
     /// </param>
     /// <returns>The differences, in the order of the fields. Empty if the specs are equal.</returns>
     public static IReadOnlyList<SpecChange> Between(
-        ServiceSpec before, ServiceSpec after, IReadOnlyDictionary<string, string>? names = null)
+        ServiceSpec before,
+        ServiceSpec after,
+        IReadOnlyDictionary<string, string>? names = null
+    )
     {
         ArgumentNullException.ThrowIfNull(before);
         ArgumentNullException.ThrowIfNull(after);

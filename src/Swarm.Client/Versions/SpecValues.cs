@@ -40,9 +40,11 @@ internal sealed class SpecValues
     public ILookup<string, string> GetValues(SpecValues other)
     {
         HashSet<string> set = [.. _values.Select(static v => v.Path)];
-        IEnumerable<(string Path, string Value)> own = _values.Where(v => !_emptyMessages.Contains(v.Path) || !other._messages.Contains(v.Path));
-        IEnumerable<(string Path, string Value)> defaults = other._values
-            .Where(v => !set.Contains(v.Path) && _defaults.ContainsKey(v.Path))
+        IEnumerable<(string Path, string Value)> own = _values.Where(v =>
+            !_emptyMessages.Contains(v.Path) || !other._messages.Contains(v.Path)
+        );
+        IEnumerable<(string Path, string Value)> defaults = other
+            ._values.Where(v => !set.Contains(v.Path) && _defaults.ContainsKey(v.Path))
             .Select(v => (v.Path, _defaults[v.Path]));
         return own.Concat(defaults).ToLookup(static v => v.Path, static v => v.Value, StringComparer.Ordinal);
     }
@@ -67,8 +69,9 @@ internal sealed class SpecValues
             }
             else if (field.IsRepeated)
             {
-                _values.AddRange(((IList)value).Cast<object>()
-                    .Select(item => SpecReferences.Describe(item, prefix, _names) ?? (path, Format(item))));
+                _values.AddRange(
+                    ((IList)value).Cast<object>().Select(item => SpecReferences.Describe(item, prefix, _names) ?? (path, Format(item)))
+                );
             }
             else if (field.HasPresence || !IsDefault(value))
             {
@@ -107,13 +110,14 @@ internal sealed class SpecValues
     }
 
     // Most fields do not record whether they are set. Then the default value means that they are not.
-    private static bool IsDefault(object value) => value switch
-    {
-        string text => text.Length == 0,
-        ByteString bytes => bytes.IsEmpty,
-        bool flag => !flag,
-        _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) == 0,
-    };
+    private static bool IsDefault(object value) =>
+        value switch
+        {
+            string text => text.Length == 0,
+            ByteString bytes => bytes.IsEmpty,
+            bool flag => !flag,
+            _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) == 0,
+        };
 
     // The texts are exact, because two different values must not look equal.
     private static string FormatAmount(string path, long value) =>
@@ -121,24 +125,28 @@ internal sealed class SpecValues
         : path.EndsWith(".memory_bytes", StringComparison.Ordinal) && value % (1 << 20) == 0 ? Format(value >> 20) + " MiB"
         : Format(value);
 
-    private static string FormatPort(PortConfig port) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{port.PublishedPort}:{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}"
-            + $"{(port.PublishMode == PortConfig.Types.PublishMode.Host ? " host" : "")} {port.Name}").TrimEnd();
+    private static string FormatPort(PortConfig port) =>
+        string.Create(
+                CultureInfo.InvariantCulture,
+                $"{port.PublishedPort}:{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}"
+                    + $"{(port.PublishMode == PortConfig.Types.PublishMode.Host ? " host" : "")} {port.Name}"
+            )
+            .TrimEnd();
 
-    private static string Format(object? value) => value switch
-    {
-        null => "",
-        string text => text,
-        bool flag => flag ? "true" : "false",
-        ByteString bytes => $"{bytes.Length} bytes",
-        Duration duration => duration.ToTimeSpan().TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture) + "s",
-        PortConfig port => FormatPort(port),
-        IMessage message => JsonFormatter.ToDiagnosticString(message),
-        System.Enum name => name.ToString(),
-        IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
-        _ => value.ToString() ?? "",
-    };
+    private static string Format(object? value) =>
+        value switch
+        {
+            null => "",
+            string text => text,
+            bool flag => flag ? "true" : "false",
+            ByteString bytes => $"{bytes.Length} bytes",
+            Duration duration => duration.ToTimeSpan().TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture) + "s",
+            PortConfig port => FormatPort(port),
+            IMessage message => JsonFormatter.ToDiagnosticString(message),
+            System.Enum name => name.ToString(),
+            IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
+            _ => value.ToString() ?? "",
+        };
 }
 
 /// <summary>Describes the secrets, configs and volumes in a spec. All versions of a secret have the same field, but other values.</summary>
@@ -154,9 +162,15 @@ internal static class SpecReferences
         switch (item)
         {
             case SecretReference { SecretName.Length: > 0 } secret:
-                return (GetPath(prefix, ResourceType.Secret, secret.SecretName), secret.SecretName + Describe(secret.SecretName, secret.File));
+                return (
+                    GetPath(prefix, ResourceType.Secret, secret.SecretName),
+                    secret.SecretName + Describe(secret.SecretName, secret.File)
+                );
             case ConfigReference { ConfigName.Length: > 0 } config:
-                return (GetPath(prefix, ResourceType.Config, config.ConfigName), config.ConfigName + Describe(config.ConfigName, config.File));
+                return (
+                    GetPath(prefix, ResourceType.Config, config.ConfigName),
+                    config.ConfigName + Describe(config.ConfigName, config.File)
+                );
             case ResourceReference reference:
                 string name = names.TryGetValue(reference.ResourceId, out string? found) ? found : reference.ResourceId;
                 return (GetPath(prefix, reference.ResourceType, name), name);

@@ -11,9 +11,7 @@ namespace Swarm.Client;
 public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
 {
     internal VolumeOperations(ApiCalls calls)
-        : base(calls, ObjectKind.Volume)
-    {
-    }
+        : base(calls, ObjectKind.Volume) { }
 
     /// <summary>Creates a volume.</summary>
     /// <param name="spec">The spec of the volume, for example from <see cref="Specs.VolumeBuilder.Create"/>.</param>
@@ -21,8 +19,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
-        (await CallAsync(Control.CreateVolumeAsync(
-            new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
+        (await CallAsync(Control.CreateVolumeAsync(new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
 
     /// <summary>
     /// Changes the labels or the availability of a volume. Other settings cannot change. If another client changes the volume at the same
@@ -34,11 +31,22 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <returns>The volume as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
     public Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
-        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
-        {
-            var request = new UpdateVolumeRequest { VolumeId = id, VolumeVersion = stored.Meta.Version, Spec = spec };
-            return (await CallAsync(Control.UpdateVolumeAsync(request, cancellationToken: cancellationToken))).Volume;
-        }, cancellationToken);
+        ChangeAsync(
+            id,
+            static stored => stored.Spec,
+            change,
+            async (stored, spec) =>
+            {
+                var request = new UpdateVolumeRequest
+                {
+                    VolumeId = id,
+                    VolumeVersion = stored.Meta.Version,
+                    Spec = spec,
+                };
+                return (await CallAsync(Control.UpdateVolumeAsync(request, cancellationToken: cancellationToken))).Volume;
+            },
+            cancellationToken
+        );
 
     /// <summary>Removes a volume. The storage plugin then deletes it with its data.</summary>
     /// <param name="id">The id of the volume.</param>
@@ -49,9 +57,10 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the removal is stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) => CallAsync(
-        Control.RemoveVolumeAsync(
-            new RemoveVolumeRequest { VolumeId = id, Force = force }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
+        CallAsync(
+            Control.RemoveVolumeAsync(new RemoveVolumeRequest { VolumeId = id, Force = force }, cancellationToken: cancellationToken)
+        );
 
     /// <summary>
     /// Watches volumes. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
@@ -63,8 +72,11 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
-        string? volume = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        WatchByNameAsync(volume, namePrefix, options, cancellationToken);
+        string? volume = null,
+        string? namePrefix = null,
+        ObjectWatchOptions? options = null,
+        CancellationToken cancellationToken = default
+    ) => WatchByNameAsync(volume, namePrefix, options, cancellationToken);
 
     private protected override async Task<Volume> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetVolumeAsync(new() { VolumeId = id }, cancellationToken: cancellationToken))).Volume;

@@ -31,10 +31,12 @@ internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, T
     protected TimeProvider Time => time;
 
     /// <summary>Follows the cluster. Completes after <paramref name="stop"/>.</summary>
-    public virtual Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        FollowAsync(options => client.Nodes.WatchAsync(options: options, cancellationToken: stop), stop),
-        FollowAsync(options => client.Services.WatchAsync(options: options, cancellationToken: stop), stop),
-        FollowAsync(options => client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop));
+    public virtual Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(
+            FollowAsync(options => client.Nodes.WatchAsync(options: options, cancellationToken: stop), stop),
+            FollowAsync(options => client.Services.WatchAsync(options: options, cancellationToken: stop), stop),
+            FollowAsync(options => client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop)
+        );
 
     protected virtual ObjectWatchOptions CreateOptions() => new();
 

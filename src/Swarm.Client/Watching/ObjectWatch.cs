@@ -14,7 +14,11 @@ internal static class ObjectWatch
     /// <param name="options">The options. Null for the defaults.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
     public static IAsyncEnumerable<ObjectChange<T>> WatchAsync<T>(
-        ApiCalls calls, Func<CancellationToken, Task<WatchScope<T>>> find, ObjectWatchOptions? options, CancellationToken cancellationToken)
+        ApiCalls calls,
+        Func<CancellationToken, Task<WatchScope<T>>> find,
+        ObjectWatchOptions? options,
+        CancellationToken cancellationToken
+    )
         where T : class, IStoreObject
     {
         options ??= new ObjectWatchOptions();
@@ -26,7 +30,8 @@ internal static class ObjectWatch
         ApiCalls calls,
         Func<CancellationToken, Task<WatchScope<T>>> find,
         ObjectWatchOptions options,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
         where T : class, IStoreObject
     {
         using var reader = new WatchReader<T>(calls, await find(cancellationToken), options);
@@ -51,7 +56,11 @@ internal static class ObjectWatch
 /// <param name="ListAsync">Lists the matching objects.</param>
 /// <param name="NamePrefix">The first characters of the names. Empty for all names.</param>
 internal sealed record WatchScope<T>(
-    ObjectKind Kind, IReadOnlyList<SelectBy> Filters, Func<CancellationToken, Task<IReadOnlyList<T>>> ListAsync, string NamePrefix = "")
+    ObjectKind Kind,
+    IReadOnlyList<SelectBy> Filters,
+    Func<CancellationToken, Task<IReadOnlyList<T>>> ListAsync,
+    string NamePrefix = ""
+)
     where T : class, IStoreObject
 {
     /// <summary>Gets all kinds of the objects. Default: only <see cref="Kind"/>.</summary>

@@ -80,7 +80,9 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
             {
                 scope.Kinds.Select(kind => new WatchRequest.Types.WatchEntry
                 {
-                    Kind = kind.ToString().ToLowerInvariant(), Action = AllActions, Filters = { scope.Filters },
+                    Kind = kind.ToString().ToLowerInvariant(),
+                    Action = AllActions,
+                    Filters = { scope.Filters },
                 }),
             },
             ResumeFrom = _isListed ? new ObjectVersion { Index = _version } : null,
@@ -121,8 +123,12 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
         // Always try at least one new connection, even if the time limit is very short.
         bool isTooLate = _lostSince is { } start && calls.Time.GetElapsedTime(start) >= options.ReconnectTimeout;
         _lostSince ??= calls.Time.GetTimestamp();
-        bool isUnavailable = error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.ResourceExhausted
-            or SwarmErrorCode.DeadlineExceeded;
+        bool isUnavailable =
+            error.Code
+            is SwarmErrorCode.Unavailable
+                or SwarmErrorCode.NotLeader
+                or SwarmErrorCode.ResourceExhausted
+                or SwarmErrorCode.DeadlineExceeded;
 
         // Our managers report Aborted if they no longer have all changes since a version. SwarmKit's managers report Internal.
         bool isHistoryLost = error.Code is SwarmErrorCode.Aborted or SwarmErrorCode.Internal;
@@ -134,16 +140,17 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
         _version = isHistoryLost ? 0 : _version;
     }
 
-    private static IStoreObject? Unwrap(Api.Objects.Object? o) => o?.ObjectCase switch
-    {
-        Api.Objects.Object.ObjectOneofCase.Node => o.Node,
-        Api.Objects.Object.ObjectOneofCase.Service => o.Service,
-        Api.Objects.Object.ObjectOneofCase.Network => o.Network,
-        Api.Objects.Object.ObjectOneofCase.Task => o.Task,
-        Api.Objects.Object.ObjectOneofCase.Cluster => o.Cluster,
-        Api.Objects.Object.ObjectOneofCase.Secret => o.Secret,
-        Api.Objects.Object.ObjectOneofCase.Config => o.Config,
-        Api.Objects.Object.ObjectOneofCase.Volume => o.Volume,
-        _ => null,
-    };
+    private static IStoreObject? Unwrap(Api.Objects.Object? o) =>
+        o?.ObjectCase switch
+        {
+            Api.Objects.Object.ObjectOneofCase.Node => o.Node,
+            Api.Objects.Object.ObjectOneofCase.Service => o.Service,
+            Api.Objects.Object.ObjectOneofCase.Network => o.Network,
+            Api.Objects.Object.ObjectOneofCase.Task => o.Task,
+            Api.Objects.Object.ObjectOneofCase.Cluster => o.Cluster,
+            Api.Objects.Object.ObjectOneofCase.Secret => o.Secret,
+            Api.Objects.Object.ObjectOneofCase.Config => o.Config,
+            Api.Objects.Object.ObjectOneofCase.Volume => o.Volume,
+            _ => null,
+        };
 }

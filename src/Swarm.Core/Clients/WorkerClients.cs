@@ -22,8 +22,8 @@ public static class WorkerClients
     /// <returns><see cref="ReadOnly"/> or <see cref="Full"/>. Empty if programs on workers may do neither.</returns>
     public static string GetWorkerClients(this Cluster? cluster) =>
         cluster?.Spec?.Annotations is { } annotations
-            && annotations.Labels.TryGetValue(Label, out string? value)
-            && value is ReadOnly or Full
-                ? value
-                : "";
+        && annotations.Labels.TryGetValue(Label, out string? value)
+        && value is ReadOnly or Full
+            ? value
+            : "";
 }

@@ -17,10 +17,12 @@ internal sealed record AcmeSettings(string Url, string Contact, string Root)
     public const string LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
 
     /// <summary>Reads the settings of a cluster.</summary>
-    public static AcmeSettings Of(ClusterSpec? cluster) => new(
-        LabelValues.Find(cluster?.Annotations, UrlLabel) ?? LetsEncrypt,
-        LabelValues.Find(cluster?.Annotations, ContactLabel) ?? "",
-        LabelValues.Find(cluster?.Annotations, RootLabel) ?? "");
+    public static AcmeSettings Of(ClusterSpec? cluster) =>
+        new(
+            LabelValues.Find(cluster?.Annotations, UrlLabel) ?? LetsEncrypt,
+            LabelValues.Find(cluster?.Annotations, ContactLabel) ?? "",
+            LabelValues.Find(cluster?.Annotations, RootLabel) ?? ""
+        );
 
     /// <summary>Finds a setting that is not valid.</summary>
     /// <returns>The problem, and what to do. Null if all settings are valid.</returns>

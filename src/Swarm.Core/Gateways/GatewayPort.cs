@@ -18,15 +18,26 @@ internal static class GatewayPort
 
     /// <summary>Adds the port to the ports of a new task, if it needs one. Its node selects the published number.</summary>
     /// <returns>The endpoint, or a copy with the port.</returns>
-    public static Endpoint? AddTo(Endpoint? endpoint, ClusterTask task) => Of(task) is > 0 and var port
-        ? (endpoint ?? new Endpoint()).WithPorts(
-            [.. endpoint?.Ports ?? [], new PortConfig { Name = "gateway", TargetPort = port, PublishMode = PortConfig.Types.PublishMode.Host }])
-        : endpoint;
+    public static Endpoint? AddTo(Endpoint? endpoint, ClusterTask task) =>
+        Of(task) is > 0 and var port
+            ? (endpoint ?? new Endpoint()).WithPorts([
+                .. endpoint?.Ports ?? [],
+                new PortConfig
+                {
+                    Name = "gateway",
+                    TargetPort = port,
+                    PublishMode = PortConfig.Types.PublishMode.Host,
+                },
+            ])
+            : endpoint;
 
     private static uint Find(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)
     {
-        if (task?.Container is null || (LabelValues.Find(service, GatewayLabels.Host) ?? LabelValues.Find(service, GatewayLabels.Path)) is null
-            || (bool.TryParse(LabelValues.Find(service, GatewayLabels.OpenPort), out bool isOpen) && !isOpen))
+        if (
+            task?.Container is null
+            || (LabelValues.Find(service, GatewayLabels.Host) ?? LabelValues.Find(service, GatewayLabels.Path)) is null
+            || (bool.TryParse(LabelValues.Find(service, GatewayLabels.OpenPort), out bool isOpen) && !isOpen)
+        )
         {
             return 0;
         }
@@ -34,7 +45,9 @@ internal static class GatewayPort
         IEnumerable<PortConfig> ports = (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
         if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
         {
-            return ports.Any() ? 0 : LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps ? 443u : 80u;
+            return ports.Any() ? 0
+                : LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps ? 443u
+                : 80u;
         }
 
         uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);

@@ -41,7 +41,8 @@ internal static class LabelReader
                 Get(labels, GatewayLabels.Protocol),
                 IsTrue(labels, GatewayLabels.StripPath),
                 IsTrue(labels, GatewayLabels.Sticky),
-                Get(labels, GatewayLabels.Certificate));
+                Get(labels, GatewayLabels.Certificate)
+            );
         }
 
         return published is not null;
@@ -53,28 +54,34 @@ internal static class LabelReader
 
     /// <summary>Reads the services that have valid labels for gateways.</summary>
     /// <returns>The services, the oldest first.</returns>
-    public static IEnumerable<PublishedService> ReadAll(IEnumerable<Service> services) => services
-        .Where(static s => GetLabels(s.Spec?.Annotations).Any())
-        .OrderBy(static s => s.Meta?.CreatedAt.ToTime())
-        .ThenBy(static s => s.Id, StringComparer.Ordinal)
-        .Select(static s => TryRead(s, out PublishedService? published, out _) ? published : null)
-        .OfType<PublishedService>();
+    public static IEnumerable<PublishedService> ReadAll(IEnumerable<Service> services) =>
+        services
+            .Where(static s => GetLabels(s.Spec?.Annotations).Any())
+            .OrderBy(static s => s.Meta?.CreatedAt.ToTime())
+            .ThenBy(static s => s.Id, StringComparer.Ordinal)
+            .Select(static s => TryRead(s, out PublishedService? published, out _) ? published : null)
+            .OfType<PublishedService>();
 
     private static string? FindProblem(MapField<string, string> labels)
     {
         foreach ((string name, string value) in labels.OrderBy(static l => l.Key, StringComparer.Ordinal))
         {
-            string? rule = !name.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal) ? null : name switch
-            {
-                GatewayLabels.Host => SplitHosts(labels).FirstOrDefault(static h => !IsHost(h)) is { } wrong
-                    ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}" : null,
-                GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
-                GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
-                GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
-                GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _) ? null : "use true or false",
-                GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
-                _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
-            };
+            string? rule = !name.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal)
+                ? null
+                : name switch
+                {
+                    GatewayLabels.Host => SplitHosts(labels).FirstOrDefault(static h => !IsHost(h)) is { } wrong
+                        ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}"
+                        : null,
+                    GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
+                    GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
+                    GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
+                    GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _)
+                        ? null
+                        : "use true or false",
+                    GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
+                    _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
+                };
             if (rule is not null)
             {
                 return $"the label {name} is \"{value}\": {rule}";
@@ -82,19 +89,25 @@ internal static class LabelReader
         }
 
         return labels.ContainsKey(GatewayLabels.Host) || labels.ContainsKey(GatewayLabels.Path)
-            ? null : $"it has labels for gateways, but neither {GatewayLabels.Host} nor {GatewayLabels.Path}";
+            ? null
+            : $"it has labels for gateways, but neither {GatewayLabels.Host} nor {GatewayLabels.Path}";
     }
 
     private static string[] All =>
-    [
-        GatewayLabels.Host, GatewayLabels.Path, GatewayLabels.Port, GatewayLabels.Protocol, GatewayLabels.StripPath, GatewayLabels.Sticky,
-        GatewayLabels.Certificate, GatewayLabels.OpenPort,
-    ];
+        [
+            GatewayLabels.Host,
+            GatewayLabels.Path,
+            GatewayLabels.Port,
+            GatewayLabels.Protocol,
+            GatewayLabels.StripPath,
+            GatewayLabels.Sticky,
+            GatewayLabels.Certificate,
+            GatewayLabels.OpenPort,
+        ];
 
     private static string? Get(MapField<string, string> labels, string name) => labels.TryGetValue(name, out string? value) ? value : null;
 
-    private static bool IsTrue(MapField<string, string> labels, string name) =>
-        bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
+    private static bool IsTrue(MapField<string, string> labels, string name) => bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
 
     private static string[] SplitHosts(MapField<string, string> labels) =>
         [.. Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
@@ -117,16 +130,33 @@ internal static class LabelReader
     }
 
     // With invariant globalization, .NET does not normalise names. So only these letters are accepted: in lower case, IDNA does not change them.
-    private static bool IsNormalised(char c) => char.IsAscii(c) || (char.IsLetter(c) && (int)c
-        is (>= 0xdf and <= 0x17e and not (0x130 or 0x133 or 0x140 or 0x149)) or 0x219 or 0x21b // Latin
-        or (>= 0x3ac and <= 0x3ce) or (>= 0x430 and <= 0x45f) or 0x491 // Greek, Cyrillic
-        or (>= 0x5d0 and <= 0x5ea) or (>= 0x621 and <= 0x63a) or (>= 0x641 and <= 0x64a) // Hebrew, Arabic
-        or (>= 0x3041 and <= 0x3096) or (>= 0x30a1 and <= 0x30fc) or (>= 0x4e00 and <= 0x9fff) or (>= 0xac00 and <= 0xd7a3)); // East Asia
+    private static bool IsNormalised(char c) =>
+        char.IsAscii(c)
+        || (
+            char.IsLetter(c)
+            && (int)c
+                is (>= 0xdf and <= 0x17e and not (0x130 or 0x133 or 0x140 or 0x149))
+                    or 0x219
+                    or 0x21b // Latin
+                    or (>= 0x3ac and <= 0x3ce)
+                    or (>= 0x430 and <= 0x45f)
+                    or 0x491 // Greek, Cyrillic
+                    or (>= 0x5d0 and <= 0x5ea)
+                    or (>= 0x621 and <= 0x63a)
+                    or (>= 0x641 and <= 0x64a) // Hebrew, Arabic
+                    or (>= 0x3041 and <= 0x3096)
+                    or (>= 0x30a1 and <= 0x30fc)
+                    or (>= 0x4e00 and <= 0x9fff)
+                    or (>= 0xac00 and <= 0xd7a3)
+        ); // East Asia
 
-    private static bool IsHost(string host) => Ascii.IsValid(host)
-        && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host) != UriHostNameType.Unknown;
+    private static bool IsHost(string host) =>
+        Ascii.IsValid(host)
+        && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host)
+            != UriHostNameType.Unknown;
 
-    private static bool IsPort(string port) => !port.TrimStart('-').All(char.IsAsciiDigit) || LabelValues.ParseNumber(port, ushort.MaxValue) > 0;
+    private static bool IsPort(string port) =>
+        !port.TrimStart('-').All(char.IsAsciiDigit) || LabelValues.ParseNumber(port, ushort.MaxValue) > 0;
 
     private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ");
 }
@@ -150,7 +180,8 @@ internal sealed record PublishedService(
     string? Protocol = null,
     bool StripsPath = false,
     bool IsSticky = false,
-    string? Certificate = null)
+    string? Certificate = null
+)
 {
     /// <summary>Gets each host name once. Empty for all host names.</summary>
     public IEnumerable<string> GetHosts() => Hosts.Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal);

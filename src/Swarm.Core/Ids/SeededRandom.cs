@@ -10,7 +10,10 @@ namespace Swarm.Core;
 /// </remarks>
 public sealed class SeededRandom
 {
-    private ulong _s0, _s1, _s2, _s3;
+    private ulong _s0,
+        _s1,
+        _s2,
+        _s3;
 
     /// <summary>Creates a stream.</summary>
     /// <param name="seed">Any number. Equal seeds create equal streams.</param>
@@ -26,9 +29,7 @@ public sealed class SeededRandom
     /// <param name="seed">The first number.</param>
     /// <param name="stream">The second number. Different pairs create independent streams.</param>
     public SeededRandom(ulong seed, ulong stream)
-        : this(Mix(seed, stream))
-    {
-    }
+        : this(Mix(seed, stream)) { }
 
     /// <summary>Gets the next 64 random bits.</summary>
     /// <returns>Any number.</returns>

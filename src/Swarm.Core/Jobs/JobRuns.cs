@@ -78,7 +78,8 @@ public static class JobRuns
     /// <summary>Gets whether a task has the slot 0 of a replicated job. The tasks of global services also have the slot 0.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
-    internal static bool HasFirstSlot(this ClusterTask task) => task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
+    internal static bool HasFirstSlot(this ClusterTask task) =>
+        task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
 
     /// <summary>
     /// Gets whether a job has started a run. A scheduled job has not, until its first time. A job from a backup has not, until it is
@@ -142,7 +143,9 @@ public static class JobRuns
         {
             LabelValues.Require(IsJob(spec), $"the label {HistoryLabel} is only for jobs: remove it");
             LabelValues.Require(
-                GetHistory(spec.Annotations) is not null, $"the label {HistoryLabel} is \"{text}\": use a whole number from 1 to {MaxHistory}");
+                GetHistory(spec.Annotations) is not null,
+                $"the label {HistoryLabel} is \"{text}\": use a whole number from 1 to {MaxHistory}"
+            );
         }
     }
 

@@ -89,7 +89,9 @@ public sealed class JobSchedule
         }
 
         LabelValues.Require(
-            JobRuns.IsJob(spec), $"the label {first} is only for jobs: use the mode replicated-job or global-job, or remove the label");
+            JobRuns.IsJob(spec),
+            $"the label {first} is only for jobs: use the mode replicated-job or global-job, or remove the label"
+        );
         LabelValues.Require(first == ExpressionLabel, $"the label {first} needs the label {ExpressionLabel} with a cron expression");
         if (!TryRead(spec.Annotations, out _, out string? error))
         {
@@ -109,7 +111,8 @@ public sealed class JobSchedule
         string expression,
         string? timeZone = null,
         JobOverlap overlap = JobOverlap.Skip,
-        TimeSpan? deadline = null)
+        TimeSpan? deadline = null
+    )
     {
         var labels = new Annotations { Labels = { [ExpressionLabel] = expression, [OverlapLabel] = Format(overlap) } };
         if (timeZone is not null)
@@ -148,12 +151,13 @@ public sealed class JobSchedule
     /// <summary>Creates the word for a rule, as in the label <see cref="OverlapLabel"/>.</summary>
     /// <param name="overlap">The rule.</param>
     /// <returns><c>skip</c>, <c>wait</c> or <c>replace</c>.</returns>
-    public static string Format(JobOverlap overlap) => overlap switch
-    {
-        JobOverlap.Wait => "wait",
-        JobOverlap.Replace => "replace",
-        _ => "skip",
-    };
+    public static string Format(JobOverlap overlap) =>
+        overlap switch
+        {
+            JobOverlap.Wait => "wait",
+            JobOverlap.Replace => "replace",
+            _ => "skip",
+        };
 
     /// <summary>Gets the next planned time.</summary>
     /// <param name="after">The result is later than this time.</param>
@@ -161,7 +165,10 @@ public sealed class JobSchedule
     public DateTimeOffset? GetNext(DateTimeOffset after) => _times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime();
 
     private static bool TryRead(
-        Annotations annotations, [NotNullWhen(true)] out JobSchedule? schedule, [NotNullWhen(false)] out string? error)
+        Annotations annotations,
+        [NotNullWhen(true)] out JobSchedule? schedule,
+        [NotNullWhen(false)] out string? error
+    )
     {
         schedule = null;
         string expression = LabelValues.Find(annotations, ExpressionLabel) ?? "";
@@ -176,7 +183,8 @@ public sealed class JobSchedule
         TimeZoneInfo? zone = TimeZoneInfo.Utc;
         if (zoneName != "UTC" && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out zone))
         {
-            error = $"the time zone \"{zoneName}\" is unknown on this machine: "
+            error =
+                $"the time zone \"{zoneName}\" is unknown on this machine: "
                 + "use a name such as Europe/Vienna, and install the package tzdata";
             return false;
         }
@@ -190,7 +198,10 @@ public sealed class JobSchedule
         string word = LabelValues.Find(annotations, OverlapLabel) ?? "skip";
         JobOverlap? overlap = word switch
         {
-            "skip" => JobOverlap.Skip, "wait" => JobOverlap.Wait, "replace" => JobOverlap.Replace, _ => null,
+            "skip" => JobOverlap.Skip,
+            "wait" => JobOverlap.Wait,
+            "replace" => JobOverlap.Replace,
+            _ => null,
         };
         if (overlap is null)
         {
@@ -202,7 +213,8 @@ public sealed class JobSchedule
         TimeSpan? deadline = limit is null ? DefaultDeadline : LabelValues.ParseSeconds(limit, MinDeadline, MaxDeadline);
         if (deadline is null)
         {
-            error = $"the label {DeadlineLabel} is \"{limit}\": "
+            error =
+                $"the label {DeadlineLabel} is \"{limit}\": "
                 + $"use a number of seconds from 1 to {LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
             return false;
         }

@@ -57,11 +57,12 @@ public abstract class Mailbox : SynchronizationContext
     /// <summary>Runs asynchronous work in this mailbox. After each await, the work continues in the mailbox.</summary>
     /// <param name="work">The work.</param>
     /// <returns>A task that completes with the work, or with the exception that the work threw.</returns>
-    public Task RunAsync(Func<Task> work) => RunAsync(async () =>
-    {
-        await work();
-        return true;
-    });
+    public Task RunAsync(Func<Task> work) =>
+        RunAsync(async () =>
+        {
+            await work();
+            return true;
+        });
 
     /// <summary>
     /// Runs asynchronous work in this mailbox and returns its result. After each await, the work continues in the mailbox.

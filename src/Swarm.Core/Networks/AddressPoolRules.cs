@@ -24,7 +24,9 @@ public static class AddressPoolRules
     // Loopback, link-local, multicast and reserved addresses.
     private static readonly IPNetwork[] _unusable =
     [
-        .. ((string[])["127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::1/128", "fe80::/10", "ff00::/8"]).Select(static r => IPNetwork.Parse(r)),
+        .. ((string[])["127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3", "::1/128", "fe80::/10", "ff00::/8"]).Select(static r =>
+            IPNetwork.Parse(r)
+        ),
     ];
 
     /// <summary>Gets whether the subnet of a new network only requests a size. Then the network gets a free subnet of this size.</summary>
@@ -49,20 +51,27 @@ public static class AddressPoolRules
         Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");
         Require(
             subnetSize is >= MinSubnetSize and <= MaxSubnetSize,
-            $"subnet size is out of range: {subnetSize}. Use a prefix length from {MinSubnetSize} to {MaxSubnetSize}");
+            $"subnet size is out of range: {subnetSize}. Use a prefix length from {MinSubnetSize} to {MaxSubnetSize}"
+        );
         var ranges = new List<IPNetwork>(pools.Count);
         foreach (string pool in pools)
         {
             Require(
                 IPNetwork.TryParse(pool, out IPNetwork range),
-                $"'{pool}' is not an address pool: use an address and the prefix length, such as 10.20.0.0/16");
+                $"'{pool}' is not an address pool: use an address and the prefix length, such as 10.20.0.0/16"
+            );
             Require(
                 range.BaseAddress.AddressFamily == AddressFamily.InterNetwork,
-                $"the address pool {pool} is not an IPv4 range: remove it, because networks choose their IPv6 subnets without a pool");
+                $"the address pool {pool} is not an IPv4 range: remove it, because networks choose their IPv6 subnets without a pool"
+            );
             Require(
                 range.PrefixLength <= subnetSize,
-                $"the address pool {pool} is smaller than one subnet (/{subnetSize}): use a larger pool");
-            Require(IsRoutable(range), $"the address pool {pool} contains loopback, multicast or other special addresses: use a private range");
+                $"the address pool {pool} is smaller than one subnet (/{subnetSize}): use a larger pool"
+            );
+            Require(
+                IsRoutable(range),
+                $"the address pool {pool} contains loopback, multicast or other special addresses: use a private range"
+            );
             int other = ranges.FindIndex(r => IpRanges.Overlap(r, range));
             Require(other < 0, $"the address pools {(other < 0 ? "" : pools[other])} and {pool} overlap: use separate ranges");
             ranges.Add(range);

@@ -16,33 +16,33 @@ internal sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>
     /// <returns>The check. Null if the text has another format.</returns>
     public static NetworkCheck? TryParse(string text) =>
-        text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known
-            ? new NetworkCheck(known, target)
-            : null;
+        text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known ? new NetworkCheck(known, target) : null;
 
     /// <summary>Creates the text of the check.</summary>
     /// <returns>The kind and the target, for example <c>name web.front</c>.</returns>
     public override string ToString() => $"{NameOf(Kind)} {Target}";
 
     // Nodes and clients can have different versions, so these names must not change.
-    private static string NameOf(NetworkCheckKind kind) => kind switch
-    {
-        NetworkCheckKind.Name => "name",
-        NetworkCheckKind.Address => "address",
-        NetworkCheckKind.Connection => "connection",
-        NetworkCheckKind.Port => "port",
-        _ => "node",
-    };
+    private static string NameOf(NetworkCheckKind kind) =>
+        kind switch
+        {
+            NetworkCheckKind.Name => "name",
+            NetworkCheckKind.Address => "address",
+            NetworkCheckKind.Connection => "connection",
+            NetworkCheckKind.Port => "port",
+            _ => "node",
+        };
 
-    private static NetworkCheckKind? ParseKind(string name) => name switch
-    {
-        "name" => NetworkCheckKind.Name,
-        "address" => NetworkCheckKind.Address,
-        "connection" => NetworkCheckKind.Connection,
-        "port" => NetworkCheckKind.Port,
-        "node" => NetworkCheckKind.Node,
-        _ => null,
-    };
+    private static NetworkCheckKind? ParseKind(string name) =>
+        name switch
+        {
+            "name" => NetworkCheckKind.Name,
+            "address" => NetworkCheckKind.Address,
+            "connection" => NetworkCheckKind.Connection,
+            "port" => NetworkCheckKind.Port,
+            "node" => NetworkCheckKind.Node,
+            _ => null,
+        };
 }
 
 /// <summary>The kinds of checks that a node can run in its networks.</summary>
@@ -80,13 +80,11 @@ internal sealed record NetworkCheckResult(NetworkCheck Check, string Value, stri
     /// <summary>Parses a line of output.</summary>
     /// <returns>The result. Null if the line has another format.</returns>
     public static NetworkCheckResult? TryParse(string line) =>
-        line.Split(' ', 4) is [var kind, var target, var value, .. var error]
-            && NetworkCheck.TryParse($"{kind} {target}") is { } check
+        line.Split(' ', 4) is [var kind, var target, var value, .. var error] && NetworkCheck.TryParse($"{kind} {target}") is { } check
             ? new NetworkCheckResult(check, value == NoValue ? "" : value, string.Concat(error))
             : null;
 
     /// <summary>Creates the line of output.</summary>
     /// <returns>For example <c>name web.front 10.0.1.2</c>, or <c>address 10.0.1.5 - no response</c>.</returns>
-    public override string ToString() =>
-        $"{Check} {(Value.Length == 0 ? NoValue : Value)}{(Error.Length == 0 ? "" : " " + Error)}";
+    public override string ToString() => $"{Check} {(Value.Length == 0 ? NoValue : Value)}{(Error.Length == 0 ? "" : " " + Error)}";
 }

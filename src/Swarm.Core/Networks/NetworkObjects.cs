@@ -58,7 +58,8 @@ public static class NetworkObjects
     {
         ArgumentNullException.ThrowIfNull(network);
         return network.DriverState is { Name.Length: > 0 } allocated ? allocated.Name
-            : network.Spec?.DriverConfig is { Name.Length: > 0 } requested ? requested.Name : Overlay;
+            : network.Spec?.DriverConfig is { Name.Length: > 0 } requested ? requested.Name
+            : Overlay;
     }
 
     /// <summary>Gets whether this is the network for published ports.</summary>
@@ -68,8 +69,11 @@ public static class NetworkObjects
     {
         ArgumentNullException.ThrowIfNull(network);
         return network.Spec is { Ingress: true }
-            || (network.Spec?.Annotations is { } annotations && annotations.Name == Ingress
-                && annotations.Labels.ContainsKey("com.docker.swarm.internal"));
+            || (
+                network.Spec?.Annotations is { } annotations
+                && annotations.Name == Ingress
+                && annotations.Labels.ContainsKey("com.docker.swarm.internal")
+            );
     }
 
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
@@ -82,8 +86,10 @@ public static class NetworkObjects
     /// <param name="other">The port of the other service.</param>
     /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
     internal static bool ConflictsWith(this PortConfig port, PortConfig other) =>
-        port.PublishedPort != 0 && port.PublishedPort == other.PublishedPort && port.Protocol == other.Protocol
-            && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
+        port.PublishedPort != 0
+        && port.PublishedPort == other.PublishedPort
+        && port.Protocol == other.Protocol
+        && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
 
     /// <summary>Gets the VXLAN number.</summary>
     /// <param name="network">The network.</param>
@@ -91,7 +97,8 @@ public static class NetworkObjects
     public static uint GetVxlanId(this Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        string text = network.DriverState is { } state && state.Options.TryGetValue(VxlanIdsOption, out string? list) ? list.Split(',')[0] : "";
+        string text =
+            network.DriverState is { } state && state.Options.TryGetValue(VxlanIdsOption, out string? list) ? list.Split(',')[0] : "";
         return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint id) ? id : 0;
     }
 
@@ -102,7 +109,8 @@ public static class NetworkObjects
     {
         return
         [
-            .. (network.Ipam?.Configs ?? []).Select(static c => c.Subnet)
+            .. (network.Ipam?.Configs ?? [])
+                .Select(static c => c.Subnet)
                 .Where(static s => IPNetwork.TryParse(s, out _))
                 .Select(static s => IPNetwork.Parse(s)),
         ];
@@ -114,7 +122,8 @@ public static class NetworkObjects
     /// <returns>The value. Null if the network does not have the option.</returns>
     internal static string? GetOption(this Network network, string name) =>
         network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested) ? requested
-            : network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated) ? allocated : null;
+        : network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated) ? allocated
+        : null;
 
     /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
     /// <param name="text">The text.</param>

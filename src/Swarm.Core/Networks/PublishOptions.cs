@@ -25,7 +25,11 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     private const string Translated = "keep-address=false";
 
     /// <summary>Gets the address of the host on which the port is published. Null for all addresses.</summary>
-    public IPAddress? HostAddress { get; init => field = WithoutAny(value); } = WithoutAny(HostAddress);
+    public IPAddress? HostAddress
+    {
+        get;
+        init => field = WithoutAny(value);
+    } = WithoutAny(HostAddress);
 
     /// <summary>
     /// Gets whether tasks see the addresses of the clients, where the nodes support this. If it is false, tasks see an address of the network
@@ -37,15 +41,16 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     /// <param name="port">The port.</param>
     /// <returns>The name.</returns>
     internal static string LabelOf(PortConfig port) =>
-        string.Create(
-            CultureInfo.InvariantCulture, $"{LabelPrefix}{port.TargetPort}-{port.Protocol.ToString().ToLowerInvariant()}");
+        string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port.TargetPort}-{port.Protocol.ToString().ToLowerInvariant()}");
 
     /// <summary>Gets the options of a port.</summary>
     /// <param name="service">The annotations of the service, or null.</param>
     /// <param name="port">The port.</param>
     /// <returns>The options. The defaults if the label is missing or invalid.</returns>
     public static PublishOptions Get(Annotations? service, PortConfig port) =>
-        service is not null && service.Labels.TryGetValue(LabelOf(port), out string? text) ? TryParse(text) ?? new PublishOptions() : new PublishOptions();
+        service is not null && service.Labels.TryGetValue(LabelOf(port), out string? text)
+            ? TryParse(text) ?? new PublishOptions()
+            : new PublishOptions();
 
     /// <summary>Parses the value of a label: <c>local</c>, <c>address=IP</c> and <c>keep-address=false</c>, separated by commas.</summary>
     /// <param name="text">The value.</param>
@@ -63,7 +68,9 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
             {
                 options = options with { KeepsAddress = part != Translated };
             }
-            else if (part.StartsWith(Address, StringComparison.Ordinal) && IPAddress.TryParse(part[Address.Length..], out IPAddress? address))
+            else if (
+                part.StartsWith(Address, StringComparison.Ordinal) && IPAddress.TryParse(part[Address.Length..], out IPAddress? address)
+            )
             {
                 options = options with { HostAddress = address };
             }
@@ -78,9 +85,13 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
 
     /// <summary>Creates the value of the label.</summary>
     /// <returns>The value. Empty for the defaults, which need no label.</returns>
-    public override string ToString() => string.Join(
-        ',',
-        ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, KeepsAddress ? "" : Translated]).Where(static p => p.Length > 0));
+    public override string ToString() =>
+        string.Join(
+            ',',
+            ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, KeepsAddress ? "" : Translated]).Where(
+                static p => p.Length > 0
+            )
+        );
 
     private static IPAddress? WithoutAny(IPAddress? address) =>
         address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;

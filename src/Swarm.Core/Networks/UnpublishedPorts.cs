@@ -38,5 +38,7 @@ internal static class UnpublishedPorts
     /// </returns>
     public static string GetReason(Node node, PortConfig port) =>
         node.Description?.Engine is { } engine
-            && engine.Labels.TryGetValue(LabelOf(port.PublishedPort, port.Protocol.ToString()), out string? reason) ? reason : "";
+        && engine.Labels.TryGetValue(LabelOf(port.PublishedPort, port.Protocol.ToString()), out string? reason)
+            ? reason
+            : "";
 }

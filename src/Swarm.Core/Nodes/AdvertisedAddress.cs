@@ -19,7 +19,8 @@ internal static class AdvertisedAddress
     public static string Get(Node node)
     {
         string source = node.Status?.Addr ?? "";
-        return IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(Label), out IPAddress? address)
+        return
+            IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(Label), out IPAddress? address)
             && (!IPAddress.IsLoopback(address) || (IPAddress.TryParse(source, out IPAddress? from) && IPAddress.IsLoopback(from)))
             ? address.ToString()
             : source;

@@ -29,7 +29,8 @@ public static class DataPath
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the port for traffic between tasks must be from {MinPort} to {MaxPort}, but it is {port}");
+                $"the port for traffic between tasks must be from {MinPort} to {MaxPort}, but it is {port}"
+            );
         }
     }
 

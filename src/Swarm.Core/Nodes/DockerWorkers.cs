@@ -43,8 +43,10 @@ internal static class DockerWorkers
     /// <summary>Gets whether a node of this project takes part in the gossip protocol. Then its networks also span Docker Engines.</summary>
     /// <returns>False for Docker Engines.</returns>
     public static bool HasGossip(Node node) =>
-        !IsDockerEngine(node) && node.Description?.Engine is { } engine
-            && engine.Labels.TryGetValue(GossipLabel, out string? value) && value == "true";
+        !IsDockerEngine(node)
+        && node.Description?.Engine is { } engine
+        && engine.Labels.TryGetValue(GossipLabel, out string? value)
+        && value == "true";
 
     /// <summary>
     /// Gets the address at which a node listens on <see cref="GossipPort"/>, or will listen as soon as it has the network keys.
@@ -54,5 +56,8 @@ internal static class DockerWorkers
         (IsDockerEngine(node) || HasGossip(node))
         && node.Status is { State: not NodeStatus.Types.State.Down }
         && IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? address)
-            ? address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address : null;
+            ? address.IsIPv4MappedToIPv6
+                ? address.MapToIPv4()
+                : address
+            : null;
 }

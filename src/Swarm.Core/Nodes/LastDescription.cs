@@ -14,9 +14,11 @@ internal static class LastDescription
     /// <returns>
     /// False if the node never described itself, or if its container engine did not respond yet. An engine always reports its version.
     /// </returns>
-    public static bool IsComplete(this NodeDescription? description) => description is { Engine: { } engine }
-        ? engine.EngineVersion.Length > 0 || !engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.Docker })
-        : description?.Resources is not null;
+    public static bool IsComplete(this NodeDescription? description) =>
+        description is { Engine: { } engine }
+            ? engine.EngineVersion.Length > 0
+                || !engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.Docker })
+            : description?.Resources is not null;
 
     /// <summary>Adds what a part of the node reported earlier, and what the new description does not contain.</summary>
     /// <param name="description">The new description. It is not changed.</param>

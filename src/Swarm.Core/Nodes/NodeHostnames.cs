@@ -45,9 +45,13 @@ public static class NodeHostnames
     {
         ArgumentNullException.ThrowIfNull(nodes);
         var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
-        foreach (IGrouping<string, Node> machine in nodes.GroupBy(static n => n.Description?.Hostname ?? "", StringComparer.OrdinalIgnoreCase))
+        foreach (
+            IGrouping<string, Node> machine in nodes.GroupBy(static n => n.Description?.Hostname ?? "", StringComparer.OrdinalIgnoreCase)
+        )
         {
-            Node newest = machine.MaxBy(static n => (n.Meta?.CreatedAt.ToTime() ?? default, n.Status?.State != NodeStatus.Types.State.Down))!;
+            Node newest = machine.MaxBy(static n =>
+                (n.Meta?.CreatedAt.ToTime() ?? default, n.Status?.State != NodeStatus.Types.State.Down)
+            )!;
             if (newest.GetConfirmedHostname().Length == 0 || newest.Status?.State == NodeStatus.Types.State.Down)
             {
                 continue;
@@ -58,7 +62,8 @@ public static class NodeHostnames
                 string demote = former.Spec?.DesiredRole == NodeRole.Manager ? $"\"swarmctl node demote {former.Id}\", then " : "";
                 replaced.Add(
                     former.Id,
-                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\"");
+                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\""
+                );
             }
         }
 
@@ -68,8 +73,11 @@ public static class NodeHostnames
     private static string GetOwner(Node node)
     {
         string name = node.Description?.Hostname ?? "";
-        bool isConfirmed = node.Spec?.Annotations?.Labels.TryGetValue(ConfirmedLabel, out string? confirmed) == true
+        bool isConfirmed =
+            node.Spec?.Annotations?.Labels.TryGetValue(ConfirmedLabel, out string? confirmed) == true
             && string.Equals(confirmed, name, StringComparison.OrdinalIgnoreCase);
-        return !isConfirmed && node.Description?.Engine?.Labels.TryGetValue(OwnerLabel, out string? owner) == true ? owner.Split(' ')[0] : "";
+        return !isConfirmed && node.Description?.Engine?.Labels.TryGetValue(OwnerLabel, out string? owner) == true
+            ? owner.Split(' ')[0]
+            : "";
     }
 }

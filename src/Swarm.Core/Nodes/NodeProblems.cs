@@ -32,10 +32,10 @@ public static class NodeProblems
     /// <returns>The reason as a text for people. Empty if the node has reported no problem.</returns>
     public static string GetProblem(this NodeDescription? description) =>
         description?.Engine is not { } engine ? ""
-            : engine.Labels.TryGetValue(Label, out string? reason) ? reason
-
-            // On other nodes, this label only says why the node has no networks. Most of their users do not need any.
-            : engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
-                && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason) ? reason
-            : "";
+        : engine.Labels.TryGetValue(Label, out string? reason) ? reason
+        // On other nodes, this label only says why the node has no networks. Most of their users do not need any.
+        : engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
+        && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason)
+            ? reason
+        : "";
 }

@@ -31,18 +31,22 @@ internal static class NodeShutdown
     public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: EndedMessage };
 
     /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
-    public static bool HasEndedWith(this Node node, ClusterTask task) => node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
+    public static bool HasEndedWith(this Node node, ClusterTask task) =>
+        node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
 
     /// <summary>Gets whether the managers no longer count on a task of a node: the node is DOWN, or the task has ended with its program.</summary>
-    public static bool HasLost(this Node node, ClusterTask task) => node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
+    public static bool HasLost(this Node node, ClusterTask task) =>
+        node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>
     public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: Message };
 
     /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
-    public static bool IsDrainedOrLeaving(this Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving();
+    public static bool IsDrainedOrLeaving(this Node node) =>
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving();
 
     /// <summary>Gets whether all tasks must leave a node. Null means a removed node.</summary>
-    public static bool MustBeEmpty(this Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down || node.IsDrainedOrLeaving();
+    public static bool MustBeEmpty(this Node? node) =>
+        node is null || node.Status?.State == NodeStatus.Types.State.Down || node.IsDrainedOrLeaving();
 }

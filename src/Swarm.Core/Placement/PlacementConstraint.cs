@@ -17,7 +17,10 @@ internal sealed record PlacementConstraint(string Key, bool IsEqual, string Valu
     /// <param name="error">The error, in one line.</param>
     /// <returns>False if the text is not a constraint.</returns>
     public static bool TryParse(
-        string text, [NotNullWhen(true)] out PlacementConstraint? constraint, [NotNullWhen(false)] out string? error)
+        string text,
+        [NotNullWhen(true)] out PlacementConstraint? constraint,
+        [NotNullWhen(false)] out string? error
+    )
     {
         ArgumentNullException.ThrowIfNull(text);
         constraint = null;
@@ -47,7 +50,9 @@ internal sealed record PlacementConstraint(string Key, bool IsEqual, string Valu
     {
         int equal = text.IndexOf("==", StringComparison.Ordinal);
         int unequal = text.IndexOf("!=", StringComparison.Ordinal);
-        return equal < 0 ? unequal : unequal < 0 ? equal : Math.Min(equal, unequal);
+        return equal < 0 ? unequal
+            : unequal < 0 ? equal
+            : Math.Min(equal, unequal);
     }
 
     private static string? ErrorInKey(string key)
@@ -57,14 +62,16 @@ internal sealed record PlacementConstraint(string Key, bool IsEqual, string Valu
             return "the key must have at least two characters, as in node.role";
         }
 
-        bool legal = (char.IsAsciiLetter(key[0]) || key[0] == '_')
-            && key.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
+        bool legal =
+            (char.IsAsciiLetter(key[0]) || key[0] == '_') && key.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
         return legal ? null : $"the key \"{key}\" can contain only letters, digits, '-', '_' and '.', and must start with a letter or '_'";
     }
 
     private static string? ErrorInValue(string value) =>
         value.Length == 0 ? "the value is missing"
-        : value.All(static c => char.IsAsciiLetterOrDigit(c) || char.IsWhiteSpace(c)
-            || ValuePunctuation.Contains(c, StringComparison.Ordinal)) ? null
+        : value.All(static c =>
+            char.IsAsciiLetterOrDigit(c) || char.IsWhiteSpace(c) || ValuePunctuation.Contains(c, StringComparison.Ordinal)
+        )
+            ? null
         : $"the value \"{value}\" can contain only letters, digits, spaces and {ValuePunctuation}";
 }

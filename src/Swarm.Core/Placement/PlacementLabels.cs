@@ -41,7 +41,8 @@ public static class PlacementLabels
         string priority = LabelValues.Find(annotations, Priority) ?? "0";
         LabelValues.Require(
             ReadPriority(priority) is not null,
-            $"the label {Priority} is \"{priority}\": use a whole number from -{MaxPriority} to {MaxPriority}");
+            $"the label {Priority} is \"{priority}\": use a whole number from -{MaxPriority} to {MaxPriority}"
+        );
     }
 
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
@@ -57,5 +58,7 @@ public static class PlacementLabels
 
     private static int? ReadPriority(string text) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int priority)
-            && priority is >= -MaxPriority and <= MaxPriority ? priority : null;
+        && priority is >= -MaxPriority and <= MaxPriority
+            ? priority
+            : null;
 }

@@ -16,7 +16,9 @@ internal sealed class MoveDelays
     // After this time without a move, the delay is the first delay again.
     private static readonly TimeSpan Memory = TimeSpan.FromHours(1);
 
-    private readonly Dictionary<string, (int Moves, DateTimeOffset LastMove, DateTimeOffset End)> _delays = new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, (int Moves, DateTimeOffset LastMove, DateTimeOffset End)> _delays = new(
+        StringComparer.OrdinalIgnoreCase
+    );
 
     /// <summary>Starts the delay of a node or a lease again.</summary>
     /// <param name="name">The id of the node, or the name of the lease.</param>

@@ -50,7 +50,9 @@ public static class RebalanceLabels
         if (Get(annotations) is { } value and not (Never or Always))
         {
             throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"the label {Service} is \"{value}\": use {Never} or {Always}, or remove the label");
+                SwarmErrorCode.InvalidArgument,
+                $"the label {Service} is \"{value}\": use {Never} or {Always}, or remove the label"
+            );
         }
     }
 }

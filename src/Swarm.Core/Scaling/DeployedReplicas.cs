@@ -57,7 +57,11 @@ internal static class DeployedReplicas
     /// <param name="getHistory">Gets the earlier specs of the service.</param>
     public static ServiceSpec Update(ServiceSpec requested, ServiceSpec stored, Func<IEnumerable<ServiceSpec?>> getHistory)
     {
-        if (!NeedsLabel(requested) || ScaledReplicas.FindRange(requested) is null || LabelValues.Find(stored.Annotations, Label) is not null)
+        if (
+            !NeedsLabel(requested)
+            || ScaledReplicas.FindRange(requested) is null
+            || LabelValues.Find(stored.Annotations, Label) is not null
+        )
         {
             return Deploy(requested, stored);
         }
@@ -68,19 +72,26 @@ internal static class DeployedReplicas
     }
 
     /// <summary>Gets whether the last deployment of a service had settings for scaling.</summary>
-    public static bool HasRequestedScaling(ServiceSpec stored) => LabelValues.Find(stored.Annotations, Label)?.Contains('-', StringComparison.Ordinal) == true;
+    public static bool HasRequestedScaling(ServiceSpec stored) =>
+        LabelValues.Find(stored.Annotations, Label)?.Contains('-', StringComparison.Ordinal) == true;
 
-    private static bool NeedsLabel(ServiceSpec spec) => spec is { Replicated: not null, Annotations.Labels: var labels }
-        && !labels.ContainsKey(Label) && (labels.ContainsKey(ObjectNaming.StackLabel) || labels.ContainsKey(DeclarationLabel));
+    private static bool NeedsLabel(ServiceSpec spec) =>
+        spec is { Replicated: not null, Annotations.Labels: var labels }
+        && !labels.ContainsKey(Label)
+        && (labels.ContainsKey(ObjectNaming.StackLabel) || labels.ContainsKey(DeclarationLabel));
 
     private static IEnumerable<KeyValuePair<string, string>> GetSettings(ServiceSpec spec) =>
-        spec.Annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)).OrderBy(static l => l.Key, StringComparer.Ordinal);
+        spec
+            .Annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal))
+            .OrderBy(static l => l.Key, StringComparer.Ordinal);
 
     private static string Identify(ServiceSpec spec)
     {
         string number = spec.Replicated.Replicas.ToString(CultureInfo.InvariantCulture);
         string settings = string.Join('\n', GetSettings(spec).Select(static l => $"{l.Key}={l.Value}"));
-        return settings.Length == 0 ? number : $"{number}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(settings)).AsSpan(0, 8))}";
+        return settings.Length == 0
+            ? number
+            : $"{number}-{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(settings)).AsSpan(0, 8))}";
     }
 
     private static ServiceSpec WithLabel(ServiceSpec spec, string value)

@@ -22,7 +22,10 @@ internal interface ITrafficSource
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The clients by service id. A missing service has no clients here. Throw an exception if the numbers are not known.</returns>
     /// <exception cref="UncountedClientsException">The numbers are not known, but the source knows which clients wait.</exception>
-    Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken);
+    Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    );
 }
 
 /// <summary>A source cannot count its clients. The clients that wait still start their services.</summary>

@@ -21,12 +21,18 @@ internal static class ScaledReplicas
     private const int MaxReplicas = 1_000_000;
 
     /// <summary>Parses the numbers of a range. Null if the text has another form. The minimum can be above the maximum.</summary>
-    public static (int Min, int Max)? ParseRange(string? text) => text?.Split("..") is [var first, var second]
-        && LabelValues.ParseNumber(first, MaxReplicas) is { } min && LabelValues.ParseNumber(second, MaxReplicas) is { } max ? (min, max) : null;
+    public static (int Min, int Max)? ParseRange(string? text) =>
+        text?.Split("..") is [var first, var second]
+        && LabelValues.ParseNumber(first, MaxReplicas) is { } min
+        && LabelValues.ParseNumber(second, MaxReplicas) is { } max
+            ? (min, max)
+            : null;
 
     /// <summary>Gets the range of a service. Null if the service does not scale by itself.</summary>
     public static (int Min, int Max)? FindRange(ServiceSpec? spec) =>
-        spec?.Replicated is not null && ParseRange(LabelValues.Find(spec.Annotations, RangeLabel)) is { } range && range.Min <= range.Max ? range : null;
+        spec?.Replicated is not null && ParseRange(LabelValues.Find(spec.Annotations, RangeLabel)) is { } range && range.Min <= range.Max
+            ? range
+            : null;
 
     /// <summary>Gets the spec to store for a request. A service that scales keeps its number of replicas, within the new range.</summary>
     /// <param name="requested">The spec of a user, or an earlier spec. It does not change.</param>

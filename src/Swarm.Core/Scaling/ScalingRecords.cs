@@ -20,7 +20,8 @@ internal static class ScalingRecords
     /// <summary>Gets the id of the service that a resource belongs to. Null for resources of other kinds.</summary>
     public static string? GetServiceId(Resource resource) =>
         resource.Kind == Kind && resource.Annotations?.Name is { } name && name.StartsWith(Kind + ".", StringComparison.Ordinal)
-            ? name[(Kind.Length + 1)..] : null;
+            ? name[(Kind.Length + 1)..]
+            : null;
 
     /// <summary>Gets the content of a resource.</summary>
     /// <param name="resource">The resource, or null.</param>

@@ -65,7 +65,8 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
         string time = LabelValues.Find(spec.Annotations, WindowLabel) ?? "5m";
         LabelValues.Require(
             GoDuration.TryParse(time, out TimeSpan window) && window >= TimeSpan.Zero && window <= TimeSpan.FromHours(1),
-            $"the window for scaling is \"{time}\": use a duration from 0s to 1h, such as 5m");
+            $"the window for scaling is \"{time}\": use a duration from 0s to 1h, such as 5m"
+        );
         if (LabelValues.Find(spec.Annotations, ReplicasLabel) is not { } range)
         {
             return null;
@@ -89,31 +90,43 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
 
         string page = settings.MetricsPage;
         LabelValues.Require(
-            page.Length == 0 || (Uri.TryCreate(settings.HasPageInTasks ? "http://task" + page : page, UriKind.Absolute, out Uri? url)
-                && url is { Scheme: "http" or "https", UserInfo: "" } && (!settings.HasPageInTasks || url.Host == "task") && page.Length <= 1000),
-            $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals");
+            page.Length == 0
+                || (
+                    Uri.TryCreate(settings.HasPageInTasks ? "http://task" + page : page, UriKind.Absolute, out Uri? url)
+                    && url is { Scheme: "http" or "https", UserInfo: "" }
+                    && (!settings.HasPageInTasks || url.Host == "task")
+                    && page.Length <= 1000
+                ),
+            $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals"
+        );
         LabelValues.Require(
             spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
                 || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
-            "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m");
+            "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m"
+        );
 
         // Otherwise the service would stop while it has clients, or would never start again.
-        bool hasAddress = spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
+        bool hasAddress =
+            spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
             && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Any(n => isOverlay?.Invoke(n.Target) != false) == true);
         bool hasTotal = !settings.HasPageInTasks && settings.Targets.Any(static t => t.Metric is not null);
         bool hasGateway = HasGateway(spec);
         LabelValues.Require(
             settings.Min > 0 || hasAddress || hasTotal || hasGateway,
-            "nothing can start the service after it has scaled to 0: publish a port, add an overlay network with a virtual address, or use a minimum of 1");
+            "nothing can start the service after it has scaled to 0: publish a port, add an overlay network with a virtual address, or use a minimum of 1"
+        );
         LabelValues.Require(
             !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
-            "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target");
+            "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target"
+        );
         LabelValues.Require(
             hasAddress || hasGateway || !settings.Targets.Any(static t => t.Source == ScalingTarget.Connections),
-            "nodes count only connections to a published port or a virtual address: add one without the endpoint mode dnsrr, or use another target");
+            "nodes count only connections to a published port or a virtual address: add one without the endpoint mode dnsrr, or use another target"
+        );
         LabelValues.Require(
             settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
-            "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1");
+            "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1"
+        );
     }
 
     /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because earlier versions accepted all labels.</summary>
@@ -122,11 +135,14 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     {
         foreach ((string name, string value) in spec.Annotations.Labels)
         {
-            if (name.StartsWith(LabelPrefix, StringComparison.Ordinal) && name is not (ReplicasLabel or OnLabel or WindowLabel or PageLabel))
+            if (
+                name.StartsWith(LabelPrefix, StringComparison.Ordinal) && name is not (ReplicasLabel or OnLabel or WindowLabel or PageLabel)
+            )
             {
                 LabelValues.Require(
                     LabelValues.Find(stored?.Annotations, name) == value,
-                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {PageLabel}");
+                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {PageLabel}"
+                );
             }
         }
     }
@@ -158,7 +174,9 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
         ScalingTarget[] targets = [.. parts.Select(ScalingTarget.Parse)];
         LabelValues.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
         LabelValues.Require(
-            targets.DistinctBy(static t => t.Source).Count() == targets.Length, $"the targets \"{text}\" name a source twice: keep one of them");
+            targets.DistinctBy(static t => t.Source).Count() == targets.Length,
+            $"the targets \"{text}\" name a source twice: keep one of them"
+        );
         return targets;
     }
 }
@@ -195,21 +213,28 @@ internal sealed record ScalingTarget(string Source, double Value, bool IsPercent
             _ => null,
         };
         LabelValues.Require(
-            value is not null, $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50");
+            value is not null,
+            $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50"
+        );
         LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use the value above 0 that each task should have");
         return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
     }
 
     // A name, or a name with labels: jobs{queue="mail",host="a"}
-    private static bool IsMetric(string text) => text.Split('{') is [var name, [.. var labels, '}']]
-        ? IsName(name) && labels.Length <= 500 && labels.Split(',').All(static l => l.Split('"') is [[.. var key, '='], [_, ..], ""] && IsName(key))
-        : IsName(text);
+    private static bool IsMetric(string text) =>
+        text.Split('{') is [var name, [.. var labels, '}']]
+            ? IsName(name)
+                && labels.Length <= 500
+                && labels.Split(',').All(static l => l.Split('"') is [[.. var key, '='], [_, ..], ""] && IsName(key))
+            : IsName(text);
 
     private static bool IsName(string name) =>
         name.Length is > 0 and <= 200 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or ':' or '.' or '-');
 
     private static double? ParseNumber(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value) && double.IsFinite(value) ? value : null;
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value) && double.IsFinite(value)
+            ? value
+            : null;
 
     private static double? ParseBytes(string text)
     {

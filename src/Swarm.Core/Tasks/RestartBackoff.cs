@@ -90,9 +90,7 @@ public static class RestartBackoff
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
     internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
-        LabelValues.Find(annotations, MaxDelayLabel) is { } text
-            ? LabelValues.ParseSeconds(text, ShortestMaxDelay, LongestMaxDelay)
-            : null;
+        LabelValues.Find(annotations, MaxDelayLabel) is { } text ? LabelValues.ParseSeconds(text, ShortestMaxDelay, LongestMaxDelay) : null;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -108,12 +106,14 @@ public static class RestartBackoff
         TimeSpan? max = GetMaxDelay(annotations);
         LabelValues.Require(
             max is not null,
-            $"the label {MaxDelayLabel} is \"{text}\": use a number of seconds from 1 to {Format(LongestMaxDelay)}, without a unit");
+            $"the label {MaxDelayLabel} is \"{text}\": use a number of seconds from 1 to {Format(LongestMaxDelay)}, without a unit"
+        );
         TimeSpan first = (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay);
         LabelValues.Require(
             first > TimeSpan.Zero && first <= max,
             $"the maximum restart delay is {text} s, but the restart delay is {LabelValues.FormatSeconds(first)} s: "
-                + "use a restart delay of more than 0 s, and a maximum that is not shorter");
+                + "use a restart delay of more than 0 s, and a maximum that is not shorter"
+        );
     }
 
     /// <summary>Creates the value of the label <see cref="MaxDelayLabel"/>.</summary>

@@ -27,21 +27,23 @@ public static class RuntimeNames
     /// <summary>Gets the runtime that a task needs.</summary>
     /// <param name="spec">The spec of the task, or null.</param>
     /// <returns>The kind of a generic task. <see cref="Docker"/> for containers and attachments. Empty without a runtime.</returns>
-    public static string Get(TaskSpec? spec) => spec?.RuntimeCase switch
-    {
-        TaskSpec.RuntimeOneofCase.Generic => spec.Generic.Kind,
-        TaskSpec.RuntimeOneofCase.Container or TaskSpec.RuntimeOneofCase.Attachment => Docker,
-        _ => "",
-    };
+    public static string Get(TaskSpec? spec) =>
+        spec?.RuntimeCase switch
+        {
+            TaskSpec.RuntimeOneofCase.Generic => spec.Generic.Kind,
+            TaskSpec.RuntimeOneofCase.Container or TaskSpec.RuntimeOneofCase.Attachment => Docker,
+            _ => "",
+        };
 
     /// <summary>Gets the name of a runtime in the filters of services and tasks.</summary>
     /// <param name="spec">The spec of the tasks, or null.</param>
     /// <returns>"container", "attachment", or the kind of a generic task in lower case. Empty if there is no runtime.</returns>
-    internal static string GetFilterName(TaskSpec? spec) => spec?.RuntimeCase switch
-    {
-        TaskSpec.RuntimeOneofCase.Container => "container",
-        TaskSpec.RuntimeOneofCase.Attachment => "attachment",
-        TaskSpec.RuntimeOneofCase.Generic => spec.Generic.Kind.ToLowerInvariant(),
-        _ => "",
-    };
+    internal static string GetFilterName(TaskSpec? spec) =>
+        spec?.RuntimeCase switch
+        {
+            TaskSpec.RuntimeOneofCase.Container => "container",
+            TaskSpec.RuntimeOneofCase.Attachment => "attachment",
+            TaskSpec.RuntimeOneofCase.Generic => spec.Generic.Kind.ToLowerInvariant(),
+            _ => "",
+        };
 }

@@ -37,7 +37,8 @@ public static class StartOrder
     /// <param name="service">A name from <see cref="GetServices"/>.</param>
     /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
     internal static bool MustComplete(Annotations? annotations, string service) =>
-        LabelValues.Find(annotations, Label) is { } text && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
+        LabelValues.Find(annotations, Label) is { } text
+        && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -52,10 +53,12 @@ public static class StartOrder
         string[] names = [.. Split(text).Select(GetName)];
         LabelValues.Require(
             names.Length is > 0 and <= MaxServices && Array.TrueForAll(names, static n => SwarmNames.IsServiceName(n)),
-            $"the label {Label} is \"{text}\": use 1 to {MaxServices} names of services, separated by commas");
+            $"the label {Label} is \"{text}\": use 1 to {MaxServices} names of services, separated by commas"
+        );
         LabelValues.Require(
             !names.Contains(annotations!.Name, StringComparer.OrdinalIgnoreCase),
-            $"service {annotations.Name} cannot start after itself: remove its name from the label {Label}");
+            $"service {annotations.Name} cannot start after itself: remove its name from the label {Label}"
+        );
     }
 
     /// <summary>Creates the value of the label.</summary>
@@ -66,6 +69,5 @@ public static class StartOrder
     private static string GetName(string entry) =>
         entry.EndsWith(CompletionSuffix, StringComparison.Ordinal) ? entry[..^CompletionSuffix.Length] : entry;
 
-    private static string[] Split(string text) =>
-        text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+    private static string[] Split(string text) => text.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
 }

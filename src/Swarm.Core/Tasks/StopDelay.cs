@@ -23,7 +23,8 @@ public static class StopDelay
     /// <summary>Gets the delay of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
-    internal static TimeSpan Get(ClusterTask task) => Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
+    internal static TimeSpan Get(ClusterTask task) =>
+        Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
@@ -34,7 +35,8 @@ public static class StopDelay
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the label {Label} is \"{text}\": use a number of seconds from 0 to {Format(Max)}, without a unit");
+                $"the label {Label} is \"{text}\": use a number of seconds from 0 to {Format(Max)}, without a unit"
+            );
         }
     }
 

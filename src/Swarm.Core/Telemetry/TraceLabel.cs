@@ -49,11 +49,12 @@ internal static class TraceLabel
         }
 
         int space = value.IndexOf(' ', StringComparison.Ordinal);
-        return space > 0
+        return
+            space > 0
             && long.TryParse(value.AsSpan(space + 1), NumberStyles.None, CultureInfo.InvariantCulture, out long seconds)
             && created.ToUnixTimeSeconds() - seconds <= (long)Validity.TotalSeconds
             && ActivityContext.TryParse(value[..space], null, isRemote: true, out ActivityContext context)
-                ? context
-                : default;
+            ? context
+            : default;
     }
 }

@@ -60,7 +60,9 @@ public abstract partial class GoTemplate
                 if (word is "if" or "range")
                 {
                     var block = new Block(word, at, to, from, Dot, IsDecided: IsLeftOut);
-                    blocks.Push(word == "if" ? Branch(block, rest) : NextElement(block with { Elements = new(ElementsOf(Evaluate(rest))) }));
+                    blocks.Push(
+                        word == "if" ? Branch(block, rest) : NextElement(block with { Elements = new(ElementsOf(Evaluate(rest))) })
+                    );
                 }
                 else if (word is "else" or "end" && outer.Elements is { Count: > 0 })
                 {
@@ -83,7 +85,8 @@ public abstract partial class GoTemplate
             }
         }
 
-        return !blocks.TryPeek(out Block open) ? result.Append(text, from, text.Length - from).ToString()
+        return !blocks.TryPeek(out Block open)
+            ? result.Append(text, from, text.Length - from).ToString()
             : throw Bad(text, open.From, open.To, "{{" + open.Word + "}} has no matching {{end}}");
     }
 
@@ -146,9 +149,8 @@ public abstract partial class GoTemplate
     private static (string Word, string Tail) Split(string action) =>
         action.AsSpan().IndexOfAny(Spaces + "(") is >= 0 and int end ? (action[..end], action[end..].Trim()) : (action, "");
 
-    private static Block NextElement(Block block) => block.Elements!.TryDequeue(out object? element)
-        ? block with { IsActive = true, IsDecided = true, Dot = element }
-        : block;
+    private static Block NextElement(Block block) =>
+        block.Elements!.TryDequeue(out object? element) ? block with { IsActive = true, IsDecided = true, Dot = element } : block;
 
     private Block Branch(Block block, string condition)
     {
@@ -232,13 +234,25 @@ public abstract partial class GoTemplate
     }
 
     // A string in quotes or backquotes, a pipe or parenthesis, or a word. EndOfAction has checked that each string ends.
-    [GeneratedRegex("""
-        "(?>(?:[^"\\]+|\\.)*)"|`[^`]*`|[|()]|[^ \t\r\n|()"`]+
-        """, RegexOptions.Singleline)]
+    [GeneratedRegex(
+        """
+            "(?>(?:[^"\\]+|\\.)*)"|`[^`]*`|[|()]|[^ \t\r\n|()"`]+
+            """,
+        RegexOptions.Singleline
+    )]
     private static partial Regex Token();
 
     // An open {{if}} or {{range}}: its action is at From..To, and its content starts at Body. IsActive: the current branch is part of the
     // result. IsDecided: no later branch is. Elements: those that the loop has not reached yet.
     private readonly record struct Block(
-        string Word, int From, int To, int Body, object? Dot, bool IsDecided, bool IsActive = false, bool HasElse = false, Queue<object?>? Elements = null);
+        string Word,
+        int From,
+        int To,
+        int Body,
+        object? Dot,
+        bool IsDecided,
+        bool IsActive = false,
+        bool HasElse = false,
+        Queue<object?>? Elements = null
+    );
 }

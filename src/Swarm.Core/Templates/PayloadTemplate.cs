@@ -29,22 +29,23 @@ public sealed class PayloadTemplate
         IEnumerable<string> environment,
         NodeDescription? node,
         Func<string, Secret> getSecret,
-        Func<string, Config> getConfig)
+        Func<string, Config> getConfig
+    )
         : this(
             task,
             node,
             target => SecretAt(task, target, getSecret),
             target => ConfigAt(task, target, getConfig),
-            name => Variable(environment, name))
-    {
-    }
+            name => Variable(environment, name)
+        ) { }
 
     private PayloadTemplate(
         ClusterTask? task,
         NodeDescription? node,
         Func<string, ByteString> secret,
         Func<string, ByteString> config,
-        Func<string, string> variable) =>
+        Func<string, string> variable
+    ) =>
         _template = new TaskTemplate(task, node)
         {
             Encode = static value => FromBytes(ByteString.CopyFromUtf8(value)),
@@ -67,14 +68,19 @@ public sealed class PayloadTemplate
     /// <param name="getConfig">Gets a config of the task by id.</param>
     /// <returns>The template context.</returns>
     internal static TaskTemplate ForVariables(
-        ClusterTask task, NodeDescription? node, Func<string, Secret> getSecret, Func<string, Config> getConfig) => new(task, node)
-    {
-        Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
+        ClusterTask task,
+        NodeDescription? node,
+        Func<string, Secret> getSecret,
+        Func<string, Config> getConfig
+    ) =>
+        new(task, node)
         {
-            ["secret"] = target => ToVariable(SecretAt(task, target, getSecret)),
-            ["config"] = target => ToVariable(ConfigAt(task, target, getConfig)),
-        },
-    };
+            Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
+            {
+                ["secret"] = target => ToVariable(SecretAt(task, target, getSecret)),
+                ["config"] = target => ToVariable(ConfigAt(task, target, getConfig)),
+            },
+        };
 
     /// <summary>Checks a secret or config for which no task exists yet.</summary>
     /// <param name="data">The data.</param>
@@ -96,9 +102,10 @@ public sealed class PayloadTemplate
 
     private static string ToText(string bytes) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(bytes));
 
-    private static string ToVariable(ByteString data) => data.Span.Contains((byte)0)
-        ? throw new FormatException("an environment variable cannot contain binary data")
-        : data.ToStringUtf8().TrimEnd('\n', '\r');
+    private static string ToVariable(ByteString data) =>
+        data.Span.Contains((byte)0)
+            ? throw new FormatException("an environment variable cannot contain binary data")
+            : data.ToStringUtf8().TrimEnd('\n', '\r');
 
     private static ByteString SecretAt(ClusterTask task, string target, Func<string, Secret> getSecret)
     {
@@ -118,8 +125,8 @@ public sealed class PayloadTemplate
 
     private static IEnumerable<string> References(ClusterTask task, ResourceType type) =>
         (task.Spec?.ResourceReferences ?? [])
-        .Where(reference => reference.ResourceType == type)
-        .Select(static reference => reference.ResourceId);
+            .Where(reference => reference.ResourceType == type)
+            .Select(static reference => reference.ResourceId);
 
     private static string Variable(IEnumerable<string> environment, string name) =>
         environment.FirstOrDefault(variable => variable.StartsWith(name + "=", StringComparison.Ordinal))?[(name.Length + 1)..] ?? "";

@@ -48,20 +48,22 @@ public sealed class TaskTemplate : GoTemplate
     protected override bool IsTrue(object? value) => value is not (false or "" or IDictionary<string, string> { Count: 0 });
 
     /// <inheritdoc/>
-    protected override string Print(object? value) => value switch
-    {
-        string text => text,
-        bool isTrue => isTrue ? "true" : "false",
-        _ => throw new FormatException("cannot print all labels. Select one with .Service.Labels.KEY"),
-    };
+    protected override string Print(object? value) =>
+        value switch
+        {
+            string text => text,
+            bool isTrue => isTrue ? "true" : "false",
+            _ => throw new FormatException("cannot print all labels. Select one with .Service.Labels.KEY"),
+        };
 
     /// <inheritdoc/>
-    protected override object? Read(string word) => word[0] switch
-    {
-        '"' or '`' => Unquote(word),
-        '.' => Field(word),
-        _ => throw new FormatException($"'{word}' is not supported"),
-    };
+    protected override object? Read(string word) =>
+        word[0] switch
+        {
+            '"' or '`' => Unquote(word),
+            '.' => Field(word),
+            _ => throw new FormatException($"'{word}' is not supported"),
+        };
 
     /// <inheritdoc/>
     protected override object? Invoke(string name, IReadOnlyList<object?> arguments)
@@ -101,28 +103,35 @@ public sealed class TaskTemplate : GoTemplate
         if (path.StartsWith(Labels, StringComparison.Ordinal))
         {
             string key = path[Labels.Length..];
-            return _task is null ? "" : ServiceLabels().TryGetValue(key, out string? value) ? Encode(value)
+            return _task is null ? ""
+                : ServiceLabels().TryGetValue(key, out string? value) ? Encode(value)
                 : IsLeftOut ? ""
                 : throw new FormatException($"the service has no label '{key}'");
         }
 
-        return path == ".Service.Labels" ? ServiceLabels() : Encode(path switch
-        {
-            ".Service.ID" => _task?.ServiceId ?? "",
-            ".Service.Name" => _task?.ServiceAnnotations?.Name ?? "",
-            ".Node.ID" => _task?.NodeId ?? "",
-            ".Node.Hostname" => _node?.Hostname ?? "",
-            ".Node.Platform.Architecture" => _node?.Platform?.Architecture ?? "",
-            ".Node.Platform.OS" => _node?.Platform?.Os ?? "",
-            ".Task.ID" => _task?.Id ?? "",
-            ".Task.Name" => _task is null ? "" : TaskNaming.Name(_task),
-            ".Task.Slot" => _task is null ? ""
-                : _task.Slot != 0 || _task.HasFirstSlot() ? _task.Slot.ToString(CultureInfo.InvariantCulture)
-                : _task.NodeId,
-            _ => throw new FormatException($"the field '{path}' does not exist. Available fields: "
-                + ".Service.ID, .Service.Name, .Service.Labels.KEY, .Node.ID, "
-                + ".Node.Hostname, .Node.Platform.Architecture, .Node.Platform.OS, .Task.ID, .Task.Name and .Task.Slot"),
-        });
+        return path == ".Service.Labels"
+            ? ServiceLabels()
+            : Encode(
+                path switch
+                {
+                    ".Service.ID" => _task?.ServiceId ?? "",
+                    ".Service.Name" => _task?.ServiceAnnotations?.Name ?? "",
+                    ".Node.ID" => _task?.NodeId ?? "",
+                    ".Node.Hostname" => _node?.Hostname ?? "",
+                    ".Node.Platform.Architecture" => _node?.Platform?.Architecture ?? "",
+                    ".Node.Platform.OS" => _node?.Platform?.Os ?? "",
+                    ".Task.ID" => _task?.Id ?? "",
+                    ".Task.Name" => _task is null ? "" : TaskNaming.Name(_task),
+                    ".Task.Slot" => _task is null ? ""
+                    : _task.Slot != 0 || _task.HasFirstSlot() ? _task.Slot.ToString(CultureInfo.InvariantCulture)
+                    : _task.NodeId,
+                    _ => throw new FormatException(
+                        $"the field '{path}' does not exist. Available fields: "
+                            + ".Service.ID, .Service.Name, .Service.Labels.KEY, .Node.ID, "
+                            + ".Node.Hostname, .Node.Platform.Architecture, .Node.Platform.OS, .Task.ID, .Task.Name and .Task.Slot"
+                    ),
+                }
+            );
     }
 
     private IDictionary<string, string> ServiceLabels() =>
@@ -139,16 +148,20 @@ public sealed class TaskTemplate : GoTemplate
         var result = new StringBuilder(inner.Length);
         for (int i = 0; i < inner.Length; i++)
         {
-            result.Append(inner[i] != '\\' ? inner[i] : inner[++i] switch
-            {
-                'n' => '\n',
-                't' => '\t',
-                'r' => '\r',
-                '\\' => '\\',
-                '"' => '"',
-                '\'' => '\'',
-                char other => throw new FormatException($"the escape sequence '\\{other}' is not supported"),
-            });
+            result.Append(
+                inner[i] != '\\'
+                    ? inner[i]
+                    : inner[++i] switch
+                    {
+                        'n' => '\n',
+                        't' => '\t',
+                        'r' => '\r',
+                        '\\' => '\\',
+                        '"' => '"',
+                        '\'' => '\'',
+                        char other => throw new FormatException($"the escape sequence '\\{other}' is not supported"),
+                    }
+            );
         }
 
         return result.ToString();

@@ -20,7 +20,7 @@ public static class Timestamps
     /// <returns>The duration.</returns>
     public static TimeSpan OrDefault(this Duration? duration, TimeSpan otherwise) =>
         duration is { Seconds: >= -315_576_000_000 and <= 315_576_000_000, Nanos: > -1_000_000_000 and < 1_000_000_000 }
-            && (duration.Seconds == 0 || duration.Nanos == 0 || duration.Seconds < 0 == duration.Nanos < 0)
+        && (duration.Seconds == 0 || duration.Nanos == 0 || duration.Seconds < 0 == duration.Nanos < 0)
             ? duration.ToTimeSpan()
             : otherwise;
 }

@@ -65,9 +65,14 @@ internal static class SpecForm
     /// <param name="first">A spec, or null.</param>
     /// <param name="second">Another spec, or null.</param>
     /// <returns>True if a task with one spec needs no restart for the other one.</returns>
-    public static bool HasSameWork(TaskSpec? first, TaskSpec? second) => Equals(first, second)
-        || (first is not null && second is not null && first.Container?.Image == second.Container?.Image
-            && WithDefaults(first.WithPlacement(null)).Equals(WithDefaults(second.WithPlacement(null))));
+    public static bool HasSameWork(TaskSpec? first, TaskSpec? second) =>
+        Equals(first, second)
+        || (
+            first is not null
+            && second is not null
+            && first.Container?.Image == second.Container?.Image
+            && WithDefaults(first.WithPlacement(null)).Equals(WithDefaults(second.WithPlacement(null)))
+        );
 
     private static void Keep(ContainerSpec spec, ContainerSpec stored)
     {
@@ -122,10 +127,18 @@ internal static class SpecForm
 
     private static bool IsEmpty(Driver? driver) => driver is null or { Name: "", Options.Count: 0 };
 
-    private static bool IsEmpty(HealthConfig? check) => check is null || (check is { Test.Count: 0, Retries: 0 }
-        && IsEmpty(check.Interval) && IsEmpty(check.Timeout) && IsEmpty(check.StartPeriod) && IsEmpty(check.StartInterval));
+    private static bool IsEmpty(HealthConfig? check) =>
+        check is null
+        || (
+            check is { Test.Count: 0, Retries: 0 }
+            && IsEmpty(check.Interval)
+            && IsEmpty(check.Timeout)
+            && IsEmpty(check.StartPeriod)
+            && IsEmpty(check.StartInterval)
+        );
 
-    private static string GetSignal(string signal) => (signal.StartsWith("SIG", StringComparison.OrdinalIgnoreCase) ? signal[3..] : signal).ToUpperInvariant();
+    private static string GetSignal(string signal) =>
+        (signal.StartsWith("SIG", StringComparison.OrdinalIgnoreCase) ? signal[3..] : signal).ToUpperInvariant();
 
     private static void KeepOrder<T>(RepeatedField<T>? list, RepeatedField<T>? stored, Func<T, T>? simplify = null)
     {
@@ -164,7 +177,8 @@ internal static class SpecForm
         return config.File is { } file ? simple.WithFile(Simplify(file, "/")) : simple;
     }
 
-    private static FileTarget Simplify(FileTarget file, string folder) => file.WithName(Simplify(file.Name.StartsWith('/') ? file.Name : folder + file.Name));
+    private static FileTarget Simplify(FileTarget file, string folder) =>
+        file.WithName(Simplify(file.Name.StartsWith('/') ? file.Name : folder + file.Name));
 
     private static Mount Simplify(Mount mount)
     {

@@ -32,9 +32,13 @@ internal static class ChangeRecords
     /// <param name="specVersion">The version of the spec.</param>
     /// <param name="isRollback">True for the last rollback to the spec. False for its first use.</param>
     /// <returns>The author. Null if there is no such record.</returns>
-    public static string? FindAuthor(IEnumerable<(Resource Resource, ChangeRecord Record)> records, ulong specVersion, bool isRollback) => records
-        .Select(static r => r.Record)
-        .FirstOrDefault(r => specVersion > 0 && r.SpecVersion == specVersion && (r.Action == ChangeRecord.Types.Action.RolledBack) == isRollback)?.Author;
+    public static string? FindAuthor(IEnumerable<(Resource Resource, ChangeRecord Record)> records, ulong specVersion, bool isRollback) =>
+        records
+            .Select(static r => r.Record)
+            .FirstOrDefault(r =>
+                specVersion > 0 && r.SpecVersion == specVersion && (r.Action == ChangeRecord.Types.Action.RolledBack) == isRollback
+            )
+            ?.Author;
 
     private static ChangeRecord? Unpack(Resource resource)
     {

@@ -30,7 +30,8 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <returns>The version. An object without the labels is the first version of its own name.</returns>
     public static DataVersion Of(Annotations? annotations) =>
         annotations is not null && ReadLabels(annotations) is { } version && version.IsNameOf(annotations)
-            ? version : new DataVersion(annotations?.Name ?? "", 1);
+            ? version
+            : new DataVersion(annotations?.Name ?? "", 1);
 
     /// <summary>Sorts the versions of a secret or config. The last one is the latest version.</summary>
     /// <remarks>
@@ -82,8 +83,10 @@ public readonly record struct DataVersion(string Name, int Number)
         ArgumentNullException.ThrowIfNull(objectName);
         string prefix = GetNamePrefix(name);
         return string.Equals(objectName, name, StringComparison.OrdinalIgnoreCase)
-            || (objectName.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
-                && int.TryParse(objectName.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out _));
+            || (
+                objectName.StartsWith(prefix, StringComparison.OrdinalIgnoreCase)
+                && int.TryParse(objectName.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out _)
+            );
     }
 
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
@@ -128,10 +131,13 @@ public readonly record struct DataVersion(string Name, int Number)
     }
 
     private static DataVersion? ReadLabels(Annotations annotations) =>
-        annotations.Labels.TryGetValue(NameLabel, out string? name) && name.Length > 0
-            && annotations.Labels.TryGetValue(NumberLabel, out string? text)
-            && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number > 1
-            ? new DataVersion(name, number) : null;
+        annotations.Labels.TryGetValue(NameLabel, out string? name)
+        && name.Length > 0
+        && annotations.Labels.TryGetValue(NumberLabel, out string? text)
+        && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+        && number > 1
+            ? new DataVersion(name, number)
+            : null;
 
     private bool IsNameOf(Annotations annotations) => string.Equals(ObjectName, annotations.Name, StringComparison.OrdinalIgnoreCase);
 }

@@ -74,7 +74,8 @@ public static class LatestVersions
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
                     $"the label {label} is \"{value}\": use the name of a secret or config at its end, and the value {Value}. "
-                        + "Without the label, the service keeps its version");
+                        + "Without the label, the service keeps its version"
+                );
             }
         }
     }

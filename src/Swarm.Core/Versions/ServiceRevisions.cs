@@ -39,7 +39,8 @@ internal static class ServiceRevisions
         try
         {
             return resource.Payload is { } payload && payload.TryUnpack(out ServiceRevision revision) && revision.Number > 0
-                ? revision : null;
+                ? revision
+                : null;
         }
         catch (InvalidProtocolBufferException)
         {

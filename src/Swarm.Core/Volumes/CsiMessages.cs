@@ -38,14 +38,15 @@ internal static class CsiMessages
     /// <summary>Converts a topology of a plugin.</summary>
     public static Topology FromCsi(Csi.Topology topology) => new Topology { Segments = { topology.Segments } };
 
-    private static Mode ToMode(VolumeAccessMode access) => (access.Scope, access.Sharing) switch
-    {
-        (Scope.SingleNode, Sharing.ReadOnly) => Mode.SingleNodeReaderOnly,
-        (Scope.SingleNode, _) => Mode.SingleNodeWriter,
-        (_, Sharing.ReadOnly) => Mode.MultiNodeReaderOnly,
-        (_, Sharing.All) => Mode.MultiNodeMultiWriter,
+    private static Mode ToMode(VolumeAccessMode access) =>
+        (access.Scope, access.Sharing) switch
+        {
+            (Scope.SingleNode, Sharing.ReadOnly) => Mode.SingleNodeReaderOnly,
+            (Scope.SingleNode, _) => Mode.SingleNodeWriter,
+            (_, Sharing.ReadOnly) => Mode.MultiNodeReaderOnly,
+            (_, Sharing.All) => Mode.MultiNodeMultiWriter,
 
-        // SwarmKit requests no mode for a volume that one task at a time uses, on any node. Plugins reject this.
-        _ => Mode.MultiNodeSingleWriter,
-    };
+            // SwarmKit requests no mode for a volume that one task at a time uses, on any node. Plugins reject this.
+            _ => Mode.MultiNodeSingleWriter,
+        };
 }

@@ -21,20 +21,23 @@ public static class TaskVolumes
     /// <summary>Gets the volumes that a task needs.</summary>
     /// <param name="spec">The spec of the task, or null.</param>
     /// <returns>The volumes, in the order of the spec.</returns>
-    public static IReadOnlyList<VolumeRequest> GetRequests(TaskSpec? spec) => spec switch
-    {
-        { RuntimeCase: TaskSpec.RuntimeOneofCase.Container, Container.Mounts.Count: > 0 } =>
-        [
-            .. spec.Container.Mounts.Where(static m => m.Type == Mount.Types.Type.Cluster)
-                .Select(static m => new VolumeRequest(m.Source, m.Target, m.Readonly)),
-        ],
-        { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic, ResourceReferences.Count: > 0 } =>
-        [
-            .. spec.ResourceReferences.Where(static r => r.ResourceType == ResourceType.Volume)
-                .Select(static r => new VolumeRequest(r.ResourceId, "", false)),
-        ],
-        _ => [],
-    };
+    public static IReadOnlyList<VolumeRequest> GetRequests(TaskSpec? spec) =>
+        spec switch
+        {
+            { RuntimeCase: TaskSpec.RuntimeOneofCase.Container, Container.Mounts.Count: > 0 } =>
+            [
+                .. spec
+                    .Container.Mounts.Where(static m => m.Type == Mount.Types.Type.Cluster)
+                    .Select(static m => new VolumeRequest(m.Source, m.Target, m.Readonly)),
+            ],
+            { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic, ResourceReferences.Count: > 0 } =>
+            [
+                .. spec
+                    .ResourceReferences.Where(static r => r.ResourceType == ResourceType.Volume)
+                    .Select(static r => new VolumeRequest(r.ResourceId, "", false)),
+            ],
+            _ => [],
+        };
 
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
     /// <param name="task">The task.</param>
@@ -43,7 +46,8 @@ public static class TaskVolumes
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Volumes.Count > 0 ? task.Volumes
-            : task.Annotations?.Labels.TryGetValue(Label, out string? text) == true ? Parse(text) : [];
+            : task.Annotations?.Labels.TryGetValue(Label, out string? text) == true ? Parse(text)
+            : [];
     }
 
     /// <summary>Creates a copy of a task with the volumes that the scheduler selected.</summary>
@@ -64,11 +68,16 @@ public static class TaskVolumes
     }
 
     private static VolumeAttachment[] Parse(string text) =>
-    [
-        .. text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(static pair =>
-        {
-            int equals = pair.IndexOf('=', StringComparison.Ordinal);
-            return new VolumeAttachment { Id = equals < 0 ? pair : pair[..equals], Source = equals < 0 ? "" : pair[(equals + 1)..] };
-        }),
-    ];
+        [
+            .. text.Split(',', StringSplitOptions.RemoveEmptyEntries)
+                .Select(static pair =>
+                {
+                    int equals = pair.IndexOf('=', StringComparison.Ordinal);
+                    return new VolumeAttachment
+                    {
+                        Id = equals < 0 ? pair : pair[..equals],
+                        Source = equals < 0 ? "" : pair[(equals + 1)..],
+                    };
+                }),
+        ];
 }

@@ -100,6 +100,7 @@ public static class VolumeObjects
     /// <param name="node">The position of the node. Null if the plugin on the node did not report it.</param>
     /// <returns>True if one of the parts contains the node.</returns>
     internal static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
-        node is null || accessible.Count == 0 || accessible.Any(part =>
-            part.Segments.All(s => node.Segments.TryGetValue(s.Key, out string? value) && value == s.Value));
+        node is null
+        || accessible.Count == 0
+        || accessible.Any(part => part.Segments.All(s => node.Segments.TryGetValue(s.Key, out string? value) && value == s.Value));
 }

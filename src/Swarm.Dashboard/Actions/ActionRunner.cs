@@ -130,16 +130,22 @@ internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, st
 
 /// <summary>The state of the cluster from which a preview is created. Immutable.</summary>
 internal sealed record ClusterSnapshot(
-    IReadOnlyList<Node> Nodes, IReadOnlyList<Service> Services, IReadOnlyList<ClusterTask> Tasks, DateTimeOffset Now)
+    IReadOnlyList<Node> Nodes,
+    IReadOnlyList<Service> Services,
+    IReadOnlyList<ClusterTask> Tasks,
+    DateTimeOffset Now
+)
 {
     /// <summary>Reads the state.</summary>
     /// <param name="client">Calls the managers.</param>
     /// <param name="now">The current time.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
-    public static async Task<ClusterSnapshot> ReadAsync(SwarmClient client, DateTimeOffset now, CancellationToken cancellationToken) => new(
-        await client.Nodes.ListAsync(cancellationToken: cancellationToken),
-        await client.Services.ListAsync(cancellationToken: cancellationToken),
-        await client.Tasks.ListAsync(cancellationToken: cancellationToken),
-        now);
+    public static async Task<ClusterSnapshot> ReadAsync(SwarmClient client, DateTimeOffset now, CancellationToken cancellationToken) =>
+        new(
+            await client.Nodes.ListAsync(cancellationToken: cancellationToken),
+            await client.Services.ListAsync(cancellationToken: cancellationToken),
+            await client.Tasks.ListAsync(cancellationToken: cancellationToken),
+            now
+        );
 }

@@ -20,10 +20,18 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     public PlannedAction Drain()
     {
         Require(_spec.Availability != Availability.Drain, "is already drained");
-        List<string> effects = [], warnings = [];
+        List<string> effects = [],
+            warnings = [];
         new DrainEffects(node, state).Add(effects, warnings);
         effects.Add($"{_name} gets no new tasks until you activate it.");
-        return Plan($"Drain {_name}?", "Drain", effects, warnings, _spec.WithAvailability(Availability.Drain), $"The tasks of {_name} stop.");
+        return Plan(
+            $"Drain {_name}?",
+            "Drain",
+            effects,
+            warnings,
+            _spec.WithAvailability(Availability.Drain),
+            $"The tasks of {_name} stop."
+        );
     }
 
     /// <summary>Prevents new tasks.</summary>
@@ -48,7 +56,14 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             warnings.Add($"{_name} is not ready, so it gets tasks only when it is back.");
         }
 
-        return Plan($"Activate {_name}?", "Activate", effects, warnings, _spec.WithAvailability(Availability.Active), $"{_name} can get new tasks.");
+        return Plan(
+            $"Activate {_name}?",
+            "Activate",
+            effects,
+            warnings,
+            _spec.WithAvailability(Availability.Active),
+            $"{_name} can get new tasks."
+        );
     }
 
     /// <summary>Makes the node a manager.</summary>
@@ -60,7 +75,9 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         List<string> warnings = [];
         if (managers % 2 == 0)
         {
-            warnings.Add($"{Words.Count(managers, "manager")} survive no more failures than {managers - 1}. Use an odd number of managers.");
+            warnings.Add(
+                $"{Words.Count(managers, "manager")} survive no more failures than {managers - 1}. Use an odd number of managers."
+            );
         }
 
         if (node.Status?.State != NodeStatus.Types.State.Ready)
@@ -74,7 +91,8 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             [$"{_name} stores the state of the cluster, and can become the leader.", Survives(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Manager),
-            $"{_name} becomes a manager.");
+            $"{_name} becomes a manager."
+        );
     }
 
     /// <summary>Makes the node a worker.</summary>
@@ -101,12 +119,14 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             [$"{_name} no longer stores the state of the cluster. Its tasks continue.", Survives(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Worker),
-            $"{_name} becomes a worker.");
+            $"{_name} becomes a worker."
+        );
     }
 
-    private static string Survives(int managers) => managers < 3
-        ? $"The cluster then has {Words.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
-        : $"The cluster then has {Words.Count(managers, "manager")}, and works as long as {(managers / 2) + 1} of them are connected.";
+    private static string Survives(int managers) =>
+        managers < 3
+            ? $"The cluster then has {Words.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
+            : $"The cluster then has {Words.Count(managers, "manager")}, and works as long as {(managers / 2) + 1} of them are connected.";
 
     private int CountManagers() => state.Nodes.Count(static n => n.Spec?.DesiredRole == NodeRole.Manager);
 
@@ -119,11 +139,23 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     }
 
     private PlannedAction Plan(
-        string title, string button, IReadOnlyList<string> effects, IReadOnlyList<string> warnings, NodeSpec spec, string result) => new(
-            new ActionPreview(
-                title, button, effects, warnings, [], node.Meta.Version.Index.ToString(CultureInfo.InvariantCulture)),
-            new UpdateNodeRequest { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = spec },
-            result);
+        string title,
+        string button,
+        IReadOnlyList<string> effects,
+        IReadOnlyList<string> warnings,
+        NodeSpec spec,
+        string result
+    ) =>
+        new(
+            new ActionPreview(title, button, effects, warnings, [], node.Meta.Version.Index.ToString(CultureInfo.InvariantCulture)),
+            new UpdateNodeRequest
+            {
+                NodeId = node.Id,
+                NodeVersion = node.Meta.Version,
+                Spec = spec,
+            },
+            result
+        );
 }
 
 /// <summary>Predicts what happens to the tasks of a node that is drained. Pure.</summary>
@@ -152,19 +184,26 @@ internal sealed class DrainEffects(Node node, ClusterSnapshot state)
         string[] interrupted = [.. moved.Where(s => !stopped.Contains(s) && !RunsElsewhere(s)).Select(ServiceRows.NameOf)];
         if (interrupted.Length > 0)
         {
-            warnings.Add($"These services have no running task for a short time, because all their tasks are here: {Words.List(interrupted)}.");
+            warnings.Add(
+                $"These services have no running task for a short time, because all their tasks are here: {Words.List(interrupted)}."
+            );
         }
     }
 
     private static bool IsGlobal(Service service) =>
         service.Spec.ModeCase is ServiceSpec.ModeOneofCase.Global or ServiceSpec.ModeOneofCase.GlobalJob;
 
-    private bool RunsElsewhere(Service service) => state.Tasks.Any(t =>
-        t.ServiceId == service.Id && t.NodeId != node.Id && t.IsActive() && t.ObservedState() == TaskState.Running);
+    private bool RunsElsewhere(Service service) =>
+        state.Tasks.Any(t => t.ServiceId == service.Id && t.NodeId != node.Id && t.IsActive() && t.ObservedState() == TaskState.Running);
 
     // Adds the services that have no task afterwards to the last list.
     private void AddMoves(
-        Service[] services, ILookup<string, ClusterTask> tasks, List<string> effects, List<string> warnings, List<Service> stopped)
+        Service[] services,
+        ILookup<string, ClusterTask> tasks,
+        List<string> effects,
+        List<string> warnings,
+        List<Service> stopped
+    )
     {
         int count = services.Sum(s => tasks[s.Id].Count());
         if (count == 0)

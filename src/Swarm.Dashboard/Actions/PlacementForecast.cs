@@ -27,10 +27,9 @@ internal sealed class PlacementForecast
         _names = state.Nodes.ToDictionary(static n => n.Id, NodeRows.NameOf, StringComparer.Ordinal);
 
         // Cluster volumes are not part of the state here. Without them, their filter would reject all nodes.
-        var set = new NodeSet(new PlacementOptions
-        {
-            Plugins = [.. PlacementPlugins.Default.Where(static p => p.Name != "cluster-volumes")],
-        });
+        var set = new NodeSet(
+            new PlacementOptions { Plugins = [.. PlacementPlugins.Default.Where(static p => p.Name != "cluster-volumes")] }
+        );
         foreach (Node node in state.Nodes)
         {
             set.AddOrUpdateNode(node);
@@ -76,19 +75,21 @@ internal sealed class PlacementForecast
         IReadOnlyList<PlacementDecision> decisions = _placer.Place(tasks, _now);
         return (
             [.. decisions.Where(static d => d.Failure is null).Select(d => _names.GetValueOrDefault(d.NodeId, d.NodeId))],
-            decisions.FirstOrDefault(static d => d.Failure is not null)?.Failure?.Text ?? "");
+            decisions.FirstOrDefault(static d => d.Failure is not null)?.Failure?.Text ?? ""
+        );
     }
 
-    private ClusterTask Create(Service service) => new()
-    {
-        // The placer only needs different ids.
-        Id = $"new-{++_created}",
-        ServiceId = service.Id,
-        Slot = (ulong)_created,
-        Spec = service.Spec.Task,
-        ServiceAnnotations = service.Spec.Annotations,
-        Endpoint = service.Endpoint,
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = TaskState.Pending },
-    };
+    private ClusterTask Create(Service service) =>
+        new()
+        {
+            // The placer only needs different ids.
+            Id = $"new-{++_created}",
+            ServiceId = service.Id,
+            Slot = (ulong)_created,
+            Spec = service.Spec.Task,
+            ServiceAnnotations = service.Spec.Annotations,
+            Endpoint = service.Endpoint,
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus { State = TaskState.Pending },
+        };
 }

@@ -26,7 +26,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         if (service.Spec.Replicated is not { } current)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"{_name} is a global service or a job, so its number of tasks cannot be changed here");
+                SwarmErrorCode.FailedPrecondition,
+                $"{_name} is a global service or a job, so its number of tasks cannot be changed here"
+            );
         }
 
         if (replicas == current.Replicas)
@@ -36,7 +38,8 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
         ServiceSpec spec = service.Spec.Clone();
         spec.Replicated.Replicas = replicas;
-        List<string> effects = [], warnings = [];
+        List<string> effects = [],
+            warnings = [];
         AddScaling(spec, effects, warnings);
         if (ScalingSettings.Find(service.Spec) is not null)
         {
@@ -49,7 +52,8 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             effects,
             warnings,
             spec,
-            $"{_name} now needs {Tasks(replicas)}.");
+            $"{_name} now needs {Tasks(replicas)}."
+        );
     }
 
     /// <summary>Changes the image.</summary>
@@ -65,7 +69,8 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         }
 
         ServiceSpec spec = service.Spec.Clone();
-        List<string> effects = [], warnings = [];
+        List<string> effects = [],
+            warnings = [];
         if (resolved is not null)
         {
             resolved.ApplyTo(spec);
@@ -80,7 +85,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         if (spec.Equals(service.Spec))
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"{_name} already has the image {image}. To start its tasks again, restart the service");
+                SwarmErrorCode.FailedPrecondition,
+                $"{_name} already has the image {image}. To start its tasks again, restart the service"
+            );
         }
 
         AddReplacements(spec, service.Spec.Update, effects, warnings);
@@ -93,12 +100,16 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     {
         ServiceSpec spec = service.Spec.Clone();
         spec.Task.ForceUpdate++;
-        List<string> effects = [], warnings = [];
+        List<string> effects = [],
+            warnings = [];
         AddReplacements(spec, spec.Update, effects, warnings);
         PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"The restart of {_name} has started.");
 
         // The only difference is a counter, which says nothing to the user.
-        return plan with { Preview = plan.Preview with { Changes = [] } };
+        return plan with
+        {
+            Preview = plan.Preview with { Changes = [] },
+        };
     }
 
     /// <summary>Returns to earlier settings.</summary>
@@ -110,13 +121,18 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         ServiceSpec? after = revision is null ? ServiceRevisions.Redact(service.PreviousSpec) : revision.Spec;
         if (after is null || after.Equals(before))
         {
-            string problem = after is not null ? "already has these settings"
+            string problem =
+                after is not null ? "already has these settings"
                 : revision is null ? "has no earlier settings"
-                : string.Create(CultureInfo.InvariantCulture, $"cannot return to revision {revision.Number}, because its settings were too large");
+                : string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"cannot return to revision {revision.Number}, because its settings were too large"
+                );
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} {problem}");
         }
 
-        List<string> effects = [], warnings = [];
+        List<string> effects = [],
+            warnings = [];
         AddScaling(after, effects, warnings);
         (ulong? now, ulong? then) = (before.Replicated?.Replicas, after.Replicated?.Replicas);
         if (now != then && (now == 0 || then == 0))
@@ -142,16 +158,25 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             }
             : new RollBackToRevisionRequest
             {
-                ServiceId = service.Id, ServiceVersion = service.Meta.Version.Index, Revision = revision.Number,
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version.Index,
+                Revision = revision.Number,
             };
         string target = revision is null
             ? "its previous settings"
             : string.Create(CultureInfo.InvariantCulture, $"the settings of revision {revision.Number}");
         return new PlannedAction(
             new ActionPreview(
-                $"Return {_name} to {target}?", "Roll back", effects, warnings, SettingChanges.Between(before, after), VersionOf(service)),
+                $"Return {_name} to {target}?",
+                "Roll back",
+                effects,
+                warnings,
+                SettingChanges.Between(before, after),
+                VersionOf(service)
+            ),
             request,
-            $"{_name} returns to {target}.");
+            $"{_name} returns to {target}."
+        );
     }
 
     private static string VersionOf(Service service) => service.Meta.Version.Index.ToString(CultureInfo.InvariantCulture);
@@ -159,7 +184,13 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     private static string Tasks(ulong number) => Words.Count((long)Math.Min(number, long.MaxValue), "task");
 
     private PlannedAction Plan(
-        string title, string button, IReadOnlyList<string> effects, IReadOnlyList<string> warnings, ServiceSpec spec, string result)
+        string title,
+        string button,
+        IReadOnlyList<string> effects,
+        IReadOnlyList<string> warnings,
+        ServiceSpec spec,
+        string result
+    )
     {
         // The managers use the same rules. Without this check, a user would see the error only after the confirmation.
         SpecValidator.Validate(spec);
@@ -170,9 +201,16 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
                 effects,
                 warnings,
                 SettingChanges.Between(ServiceRevisions.Redact(service.Spec)!, ServiceRevisions.Redact(spec)!),
-                VersionOf(service)),
-            new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec },
-            result);
+                VersionOf(service)
+            ),
+            new UpdateServiceRequest
+            {
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version,
+                Spec = spec,
+            },
+            result
+        );
     }
 
     // Adds the effects of another number of tasks. Adds nothing if the number stays the same, and for services without a number.
@@ -203,7 +241,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         if (count > PlacementForecast.MaxTasks)
         {
             effects.Add($"Starts {Tasks(count)}.");
-            warnings.Add($"This is more than {Words.Count(PlacementForecast.MaxTasks, "task")}, so there is no forecast. Check the number.");
+            warnings.Add(
+                $"This is more than {Words.Count(PlacementForecast.MaxTasks, "task")}, so there is no forecast. Check the number."
+            );
             return;
         }
 
@@ -220,7 +260,13 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     }
 
     // With fewer replicas than tasks, the other tasks stop without a replacement.
-    private void AddReplacements(ServiceSpec after, UpdateConfig? config, List<string> effects, List<string> warnings, ulong? replicas = null)
+    private void AddReplacements(
+        ServiceSpec after,
+        UpdateConfig? config,
+        List<string> effects,
+        List<string> warnings,
+        ulong? replicas = null
+    )
     {
         if (service.IsJob())
         {
@@ -258,20 +304,24 @@ internal static class UpdateEffects
         bool isAtOnce = parallelism == 0 || parallelism >= (ulong)tasks;
         bool startsFirst = config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst;
         TimeSpan delay = (config?.Delay).OrDefault(TimeSpan.Zero);
-        string pace = tasks == 1 ? ""
+        string pace =
+            tasks == 1 ? ""
             : isAtOnce ? ", all at the same time"
             : string.Create(CultureInfo.InvariantCulture, $", {parallelism} at a time");
-        string pause = delay > TimeSpan.Zero && !isAtOnce
-            ? string.Create(CultureInfo.InvariantCulture, $", with a delay of {delay.TotalSeconds:0.###} s")
-            : "";
+        string pause =
+            delay > TimeSpan.Zero && !isAtOnce
+                ? string.Create(CultureInfo.InvariantCulture, $", with a delay of {delay.TotalSeconds:0.###} s")
+                : "";
         effects.Add($"Replaces {Words.Count(tasks, "task")}{pace}{pause}.");
         effects.Add(startsFirst ? "Each new task starts before its old task stops." : "Each old task stops before its new task starts.");
-        effects.Add((config?.FailureAction ?? Action.Pause) switch
-        {
-            Action.Continue => "If new tasks fail, the update continues.",
-            Action.Rollback => "If new tasks fail, the old settings return automatically.",
-            _ => "If new tasks fail, the update pauses, and the other tasks stay as they are.",
-        });
+        effects.Add(
+            (config?.FailureAction ?? Action.Pause) switch
+            {
+                Action.Continue => "If new tasks fail, the update continues.",
+                Action.Rollback => "If new tasks fail, the old settings return automatically.",
+                _ => "If new tasks fail, the update pauses, and the other tasks stay as they are.",
+            }
+        );
         if (isAtOnce && !startsFirst)
         {
             warnings.Add($"For a short time, no task of {name} runs.");

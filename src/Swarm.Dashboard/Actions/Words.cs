@@ -16,9 +16,10 @@ internal static class Words
     /// <summary>Creates a list. Example: "a, b and c". A long list ends with the number of the other items.</summary>
     public static string List(IReadOnlyList<string> items)
     {
-        string[] shown = items.Count <= MaxNames
-            ? [.. items]
-            : [.. items.Take(MaxNames - 1), string.Create(CultureInfo.InvariantCulture, $"{items.Count - MaxNames + 1} others")];
+        string[] shown =
+            items.Count <= MaxNames
+                ? [.. items]
+                : [.. items.Take(MaxNames - 1), string.Create(CultureInfo.InvariantCulture, $"{items.Count - MaxNames + 1} others")];
         return shown.Length < 2 ? string.Concat(shown) : $"{string.Join(", ", shown[..^1])} and {shown[^1]}";
     }
 
@@ -27,14 +28,17 @@ internal static class Words
     {
         (string Name, int Count)[] groups =
         [
-            .. names.GroupBy(static n => n, StringComparer.Ordinal)
+            .. names
+                .GroupBy(static n => n, StringComparer.Ordinal)
                 .Select(static g => (g.Key, g.Count()))
                 .OrderByDescending(static g => g.Item2)
                 .ThenBy(static g => g.Key, StringComparer.Ordinal),
         ];
         int listed = groups.Length <= MaxNames ? groups.Length : MaxNames - 1;
         List<string> parts =
-            [.. groups.Take(listed).Select(g => string.Create(CultureInfo.InvariantCulture, $"{g.Count} {preposition} {g.Name}"))];
+        [
+            .. groups.Take(listed).Select(g => string.Create(CultureInfo.InvariantCulture, $"{g.Count} {preposition} {g.Name}")),
+        ];
         if (listed < groups.Length)
         {
             int others = groups.Skip(listed).Sum(static g => g.Count);

@@ -14,7 +14,8 @@ internal sealed record ActionPreview(
     IReadOnlyList<string> Effects,
     IReadOnlyList<string> Warnings,
     IReadOnlyList<SettingChange> Changes,
-    string Version);
+    string Version
+);
 
 /// <summary>The response to an action that the managers accepted. The live stream shows its progress.</summary>
 /// <param name="Message">The result in words. Example: "web now needs 5 tasks.".</param>

@@ -16,7 +16,8 @@ internal sealed record ServiceDetails(
     IReadOnlyList<Obstacle> MissingNodes,
     IReadOnlyList<Setting> Settings,
     IReadOnlyList<Revision> History,
-    IReadOnlyList<UsageRow> Usage)
+    IReadOnlyList<UsageRow> Usage
+)
 {
     /// <summary>Gets what does not work although the tasks run: published ports, and what their nodes report. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
@@ -82,7 +83,13 @@ internal sealed record SettingChange(string Name, string? Before, string? After)
 /// <param name="Obstacles">The reason of each node that cannot run the task. Empty if the task has a node.</param>
 /// <param name="Attempts">The earlier tasks, newest first.</param>
 internal sealed record SlotDetails(
-    string Name, string Task, string Condition, string Summary, IReadOnlyList<Obstacle> Obstacles, IReadOnlyList<Attempt> Attempts)
+    string Name,
+    string Task,
+    string Condition,
+    string Summary,
+    IReadOnlyList<Obstacle> Obstacles,
+    IReadOnlyList<Attempt> Attempts
+)
 {
     /// <summary>Gets the time since when the newest task is in its state. Null if it is unknown.</summary>
     public DateTimeOffset? Since { get; init; }

@@ -14,7 +14,8 @@ internal sealed record ClusterState(
     IReadOnlyList<NodeRow> Nodes,
     IReadOnlyList<ServiceRow> Services,
     IReadOnlyList<TaskRow> Tasks,
-    IReadOnlyList<string> Removed);
+    IReadOnlyList<string> Removed
+);
 
 /// <summary>A node.</summary>
 /// <param name="Id">The id.</param>

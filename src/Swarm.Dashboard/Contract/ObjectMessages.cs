@@ -3,7 +3,11 @@ namespace Swarm.Dashboard.Contract;
 
 /// <summary>The response to <c>GET api/objects</c>: the objects that services use, ordered by name.</summary>
 internal sealed record ClusterObjects(
-    IReadOnlyList<ObjectRow> Networks, IReadOnlyList<ObjectRow> Secrets, IReadOnlyList<ObjectRow> Configs, IReadOnlyList<ObjectRow> Volumes);
+    IReadOnlyList<ObjectRow> Networks,
+    IReadOnlyList<ObjectRow> Secrets,
+    IReadOnlyList<ObjectRow> Configs,
+    IReadOnlyList<ObjectRow> Volumes
+);
 
 /// <summary>A network, a secret, a config or a volume. It never contains the data of a secret or config.</summary>
 /// <param name="Id">The id. A local volume has no id in the cluster, so it has its driver and its name here.</param>
@@ -46,7 +50,15 @@ internal sealed record ObjectRow(string Id, string Name, IReadOnlyList<string> S
 /// <param name="Name">The name of the object.</param>
 /// <param name="Changes">The settings of a service that have changed. Empty if its history no longer contains them.</param>
 internal sealed record ChangeRow(
-    string Id, DateTimeOffset? At, string Author, string Action, string Kind, string ObjectId, string Name, IReadOnlyList<SettingChange> Changes)
+    string Id,
+    DateTimeOffset? At,
+    string Author,
+    string Action,
+    string Kind,
+    string ObjectId,
+    string Name,
+    IReadOnlyList<SettingChange> Changes
+)
 {
     /// <summary>Gets the change of another kind of object in words. Null if it is unknown.</summary>
     public string? Summary { get; init; }
@@ -66,7 +78,8 @@ internal sealed record Overview(
     IReadOnlyList<LoadRow> Load,
     IReadOnlyList<CertificateRow> Certificates,
     IReadOnlyList<NextRun> Jobs,
-    IReadOnlyList<ScalingRow> Scaling);
+    IReadOnlyList<ScalingRow> Scaling
+);
 
 /// <summary>The automatic scaling of a service.</summary>
 /// <param name="Service">The id of the service.</param>

@@ -24,7 +24,8 @@ internal sealed class ClusterReader(SwarmClient client)
             await client.Networks.ListAsync(null, cancel),
             await client.Secrets.ListAsync(null, cancel),
             await client.Configs.ListAsync(null, cancel),
-            await client.Volumes.ListAsync(null, cancel));
+            await client.Volumes.ListAsync(null, cancel)
+        );
 
     /// <summary>Reads the last changes, newest first.</summary>
     /// <param name="count">The maximum number of changes.</param>
@@ -32,14 +33,21 @@ internal sealed class ClusterReader(SwarmClient client)
     /// <param name="cancel">Cancels the calls.</param>
     public async Task<IReadOnlyList<ChangeRow>> ReadChangesAsync(int count, bool showsValues, CancellationToken cancel)
     {
-        (Resource Resource, ChangeRecord Record)[] records = [.. ChangeRecords.Read(await ListAsync(ChangeRecords.Kind, [], cancel)).Take(count)];
+        (Resource Resource, ChangeRecord Record)[] records =
+        [
+            .. ChangeRecords.Read(await ListAsync(ChangeRecords.Kind, [], cancel)).Take(count),
+        ];
         string[] prefixes =
         [
-            .. records.Select(static r => r.Record).Where(IsUpdate).Select(static r => ServiceRevisions.GetNamePrefix(r.ObjectId))
+            .. records
+                .Select(static r => r.Record)
+                .Where(IsUpdate)
+                .Select(static r => ServiceRevisions.GetNamePrefix(r.ObjectId))
                 .Distinct(StringComparer.Ordinal),
         ];
-        ILookup<string?, ServiceRevision?> revisions = (prefixes.Length == 0 ? [] : await ListAsync(ServiceRevisions.Kind, prefixes, cancel))
-            .ToLookup(ServiceRevisions.GetServiceId, ServiceRevisions.Read);
+        ILookup<string?, ServiceRevision?> revisions = (
+            prefixes.Length == 0 ? [] : await ListAsync(ServiceRevisions.Kind, prefixes, cancel)
+        ).ToLookup(ServiceRevisions.GetServiceId, ServiceRevisions.Read);
         return [.. records.Select(r => CreateRow(r.Resource, r.Record))];
 
         ChangeRow CreateRow(Resource resource, ChangeRecord change)
@@ -53,7 +61,8 @@ internal sealed class ClusterReader(SwarmClient client)
                 change.Kind,
                 change.ObjectId,
                 change.Name,
-                showsValues ? changes : SettingChanges.WithoutValues(changes))
+                showsValues ? changes : SettingChanges.WithoutValues(changes)
+            )
             {
                 Summary = Texts.OrNull(change.Summary),
                 Stack = Texts.OrNull(change.Stack),
@@ -74,9 +83,13 @@ internal sealed class ClusterReader(SwarmClient client)
             select new NextRun(service.Id, next.GetValueOrDefault(), schedule!.Expression);
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
             .Concat((await ReadHostsAsync(null, cancel)).Where(static h => h.Kind == "host"))
-            .OrderBy(static c => c.Problem is null).ThenBy(static c => c.ExpiresAt);
-        IEnumerable<ScalingRow> scaling = (await ReadScalingAsync([.. services.Where(static s => ScalingSettings.Find(s.Spec) is not null)], 1, cancel))
-            .OrderBy(static s => s.Problem is null).ThenByDescending(static s => s.Decisions is [var last] ? last.At : null);
+            .OrderBy(static c => c.Problem is null)
+            .ThenBy(static c => c.ExpiresAt);
+        IEnumerable<ScalingRow> scaling = (
+            await ReadScalingAsync([.. services.Where(static s => ScalingSettings.Find(s.Spec) is not null)], 1, cancel)
+        )
+            .OrderBy(static s => s.Problem is null)
+            .ThenByDescending(static s => s.Decisions is [var last] ? last.At : null);
         return new Overview(now, load, [.. certificates], [.. jobs], [.. scaling]);
     }
 
@@ -89,13 +102,21 @@ internal sealed class ClusterReader(SwarmClient client)
         }
 
         IReadOnlyList<Node> nodes = await client.Nodes.ListAsync(null, cancel);
-        IReadOnlyList<ClusterTask> tasks = await client.Tasks.ListAsync(new() { ServiceIds = { service.Id }, DesiredStates = { TaskState.Running } }, cancel);
+        IReadOnlyList<ClusterTask> tasks = await client.Tasks.ListAsync(
+            new() { ServiceIds = { service.Id }, DesiredStates = { TaskState.Running } },
+            cancel
+        );
         return
         [
             .. from port in endpoint.Ports
-               group port.PublishedPort > 0 ? port.PublishedPort : port.TargetPort by ClientAddressReports.WhyTranslated(service, port, nodes, tasks) into ports
-               select $"{string.Join(", ", ports.Distinct())}: "
-                   + (ports.Key.Length == 0 ? "the tasks see the addresses of the clients" : $"translated, because {ports.Key}"),
+            group port.PublishedPort > 0 ? port.PublishedPort : port.TargetPort by ClientAddressReports.WhyTranslated(
+                service,
+                port,
+                nodes,
+                tasks
+            ) into ports
+            select $"{string.Join(", ", ports.Distinct())}: "
+                + (ports.Key.Length == 0 ? "the tasks see the addresses of the clients" : $"translated, because {ports.Key}"),
         ];
     }
 
@@ -103,15 +124,15 @@ internal sealed class ClusterReader(SwarmClient client)
     /// <param name="service">The name of the service. Null for all services.</param>
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<CertificateRow>> ReadHostsAsync(string? service, CancellationToken cancel) =>
-    [
-        .. from host in await ListHostsAsync(cancel)
-           where service is null || host.Services.Contains(service)
-           orderby host.Host
-           select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
-           {
-               Problem = Texts.OrNull(host.Problem),
-           },
-    ];
+        [
+            .. from host in await ListHostsAsync(cancel)
+            where service is null || host.Services.Contains(service)
+            orderby host.Host
+            select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
+            {
+                Problem = Texts.OrNull(host.Problem),
+            },
+        ];
 
     /// <summary>Reads the automatic scaling of services. A service that has never scaled by itself has no row.</summary>
     /// <param name="services">The services.</param>
@@ -120,28 +141,36 @@ internal sealed class ClusterReader(SwarmClient client)
     public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)
     {
         string[] names = [.. services.Select(static s => ScalingRecords.GetName(s.Id))];
-        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel))
-            .ToLookup(ScalingRecords.GetServiceId);
+        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel)).ToLookup(
+            ScalingRecords.GetServiceId
+        );
         return
         [
             .. from service in services
-               let status = ScalingRecords.Read(stored[service.Id].FirstOrDefault())
-               let rule = Describe(service.Spec)
-               where rule is not null || status.Decisions.Count > 0
-               select new ScalingRow(
-                   service.Id,
-                   rule,
-                   rule is null ? null : Texts.OrNull(status.Problem),
-                   [.. status.Decisions.Reverse().Take(decisions)
-                       .Select(static d => new DecisionRow(d.DecidedAt.ToTime(), d.FromReplicas, d.ToReplicas, d.Reason))]),
+            let status = ScalingRecords.Read(stored[service.Id].FirstOrDefault())
+            let rule = Describe(service.Spec)
+            where rule is not null || status.Decisions.Count > 0
+            select new ScalingRow(
+                service.Id,
+                rule,
+                rule is null ? null : Texts.OrNull(status.Problem),
+                [
+                    .. status
+                        .Decisions.Reverse()
+                        .Take(decisions)
+                        .Select(static d => new DecisionRow(d.DecidedAt.ToTime(), d.FromReplicas, d.ToReplicas, d.Reason)),
+                ]
+            ),
         ];
     }
 
-    private static string? Describe(ServiceSpec spec) => ScalingSettings.Find(spec) is { } settings
-        ? string.Create(
-            CultureInfo.InvariantCulture,
-            $"{settings.Min} to {settings.Max} tasks, by {spec.Annotations.Labels.GetValueOrDefault(ScalingSettings.OnLabel) ?? settings.Targets[0].Source}")
-        : null;
+    private static string? Describe(ServiceSpec spec) =>
+        ScalingSettings.Find(spec) is { } settings
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"{settings.Min} to {settings.Max} tasks, by {spec.Annotations.Labels.GetValueOrDefault(ScalingSettings.OnLabel) ?? settings.Targets[0].Source}"
+            )
+            : null;
 
     private static bool IsUpdate(ChangeRecord change) => change is { Action: ChangeRecord.Types.Action.Changed, SpecVersion: > 0 };
 
@@ -168,8 +197,11 @@ internal sealed class ClusterReader(SwarmClient client)
 
     private async Task<List<CertificateRow>> ReadCertificatesAsync(CancellationToken cancel)
     {
-        IEnumerable<CertificateRow> roots = (await client.Clusters.ListAsync(null, cancel))
-            .Select(static c => new CertificateRow("root", ObjectNaming.GetName(c), GetExpiry(c.RootCa?.CaCert)));
+        IEnumerable<CertificateRow> roots = (await client.Clusters.ListAsync(null, cancel)).Select(static c => new CertificateRow(
+            "root",
+            ObjectNaming.GetName(c),
+            GetExpiry(c.RootCa?.CaCert)
+        ));
 
         // A node that is down renews its certificate when it is back.
         IEnumerable<CertificateRow> nodes = (await client.Nodes.ListAsync(null, cancel))
@@ -181,7 +213,9 @@ internal sealed class ClusterReader(SwarmClient client)
         List<CertificateRow> all = [.. roots.Where(static c => c.ExpiresAt is not null), .. nodes];
         try
         {
-            all.AddRange((await client.Clients.ListAsync(cancel)).Select(static c => new CertificateRow("client", c.Name, c.ExpiresAt.ToTime())));
+            all.AddRange(
+                (await client.Clients.ListAsync(cancel)).Select(static c => new CertificateRow("client", c.Name, c.ExpiresAt.ToTime()))
+            );
         }
         catch (SwarmException e) when (e.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
         {
@@ -196,7 +230,12 @@ internal sealed class ClusterReader(SwarmClient client)
 
     private async Task<RepeatedField<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
     {
-        var request = new ListResourcesRequest { Filters = new() { Kind = kind, NamePrefixes = { prefixes } } };
-        return (await ApiCalls.CallAsync(new Control.ControlClient(client.Invoker).ListResourcesAsync(request, cancellationToken: cancel))).Resources;
+        var request = new ListResourcesRequest
+        {
+            Filters = new() { Kind = kind, NamePrefixes = { prefixes } },
+        };
+        return (
+            await ApiCalls.CallAsync(new Control.ControlClient(client.Invoker).ListResourcesAsync(request, cancellationToken: cancel))
+        ).Resources;
     }
 }

@@ -20,12 +20,18 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         .ToLookup(static use => use.Key, static use => use.Id);
 
     /// <summary>Creates all rows.</summary>
-    public ClusterObjects Create(IEnumerable<Network> networks, IEnumerable<Secret> secrets, IEnumerable<Config> configs, IEnumerable<Volume> volumes) =>
+    public ClusterObjects Create(
+        IEnumerable<Network> networks,
+        IEnumerable<Secret> secrets,
+        IEnumerable<Config> configs,
+        IEnumerable<Volume> volumes
+    ) =>
         new(
             Order(networks.Select(Create)),
             Order(CreateVersions(secrets, ObjectKind.Secret)),
             Order(CreateVersions(configs, ObjectKind.Config)),
-            Order(volumes.Select(Create).Concat(CreateLocalVolumes())));
+            Order(volumes.Select(Create).Concat(CreateLocalVolumes()))
+        );
 
     private static ObjectRow[] Order(IEnumerable<ObjectRow> rows) => [.. rows.OrderBy(static r => r.Name, StringComparer.Ordinal)];
 
@@ -41,7 +47,8 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             .. (isPublished ? networks.Append(Published) : networks).Select(static n => (ObjectKind.Network, n)),
             .. (task.Container?.Secrets ?? []).Select(static s => (ObjectKind.Secret, s.SecretId)),
             .. (task.Container?.Configs ?? []).Select(static c => (ObjectKind.Config, c.ConfigId)),
-            .. task.ResourceReferences.Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
+            .. task
+                .ResourceReferences.Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
                 .Select(static r => (r.ResourceType == ResourceType.Secret ? ObjectKind.Secret : ObjectKind.Config, r.ResourceId)),
             .. TaskVolumes.GetRequests(task).Select(static v => (ObjectKind.Volume, v.Source)),
         ];
@@ -51,41 +58,55 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
 
     private static string? StackOf(IStoreObject o) => Texts.OrNull(o.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel));
 
-    private ObjectRow CreateRow(IStoreObject o, ObjectKind kind, string otherKey = "") => new(
-        o.Id, o.Name, [.. _users[(kind, o.Id)].Union(_users[(kind, o.Name)], StringComparer.Ordinal).Union(_users[(kind, otherKey)], StringComparer.Ordinal)])
-    {
-        Stack = StackOf(o),
-        CreatedAt = o.Meta?.CreatedAt.ToTime(),
-    };
+    private ObjectRow CreateRow(IStoreObject o, ObjectKind kind, string otherKey = "") =>
+        new(
+            o.Id,
+            o.Name,
+            [
+                .. _users[(kind, o.Id)]
+                    .Union(_users[(kind, o.Name)], StringComparer.Ordinal)
+                    .Union(_users[(kind, otherKey)], StringComparer.Ordinal),
+            ]
+        )
+        {
+            Stack = StackOf(o),
+            CreatedAt = o.Meta?.CreatedAt.ToTime(),
+        };
 
-    private ObjectRow Create(Network network) => CreateRow(network, ObjectKind.Network, network.IsIngress() ? Published : "") with
-    {
-        Driver = network.GetDriver(),
-        Subnets = Texts.OrNull(string.Join(", ", network.GetSubnets())),
-        Remarks = Remarks(
-            network.IsIngress() ? Published : null,
-            network.GetOption(NetworkObjects.EncryptedOption) is null ? null : "encrypted",
-            network.Spec?.Internal == true ? "internal" : null,
-            network.Spec?.Attachable == true ? "attachable" : null),
-    };
+    private ObjectRow Create(Network network) =>
+        CreateRow(network, ObjectKind.Network, network.IsIngress() ? Published : "") with
+        {
+            Driver = network.GetDriver(),
+            Subnets = Texts.OrNull(string.Join(", ", network.GetSubnets())),
+            Remarks = Remarks(
+                network.IsIngress() ? Published : null,
+                network.GetOption(NetworkObjects.EncryptedOption) is null ? null : "encrypted",
+                network.Spec?.Internal == true ? "internal" : null,
+                network.Spec?.Attachable == true ? "attachable" : null
+            ),
+        };
 
-    private ObjectRow Create(Volume volume) => CreateRow(volume, ObjectKind.Volume, TaskVolumes.GroupPrefix + volume.Spec?.Group) with
-    {
-        Driver = volume.Spec?.Driver?.Name,
-        Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
-        Problem = Texts.OrNull(volume.GetProblem()),
-        Remarks = Remarks(
-            volume.PendingDelete ? "being removed" : volume.IsCreated() ? null : "not created yet",
-            volume.Spec?.Availability switch
-            {
-                VolumeSpec.Types.VolumeAvailability.Pause => "paused",
-                VolumeSpec.Types.VolumeAvailability.Drain => "drained",
-                _ => null,
-            },
-            volume.VolumeInfo is { CapacityBytes: > 0 and var bytes }
-                ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.###} GiB")
-                : null),
-    };
+    private ObjectRow Create(Volume volume) =>
+        CreateRow(volume, ObjectKind.Volume, TaskVolumes.GroupPrefix + volume.Spec?.Group) with
+        {
+            Driver = volume.Spec?.Driver?.Name,
+            Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
+            Problem = Texts.OrNull(volume.GetProblem()),
+            Remarks = Remarks(
+                volume.PendingDelete ? "being removed"
+                    : volume.IsCreated() ? null
+                    : "not created yet",
+                volume.Spec?.Availability switch
+                {
+                    VolumeSpec.Types.VolumeAvailability.Pause => "paused",
+                    VolumeSpec.Types.VolumeAvailability.Drain => "drained",
+                    _ => null,
+                },
+                volume.VolumeInfo is { CapacityBytes: > 0 and var bytes }
+                    ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.###} GiB")
+                    : null
+            ),
+        };
 
     private IEnumerable<ObjectRow> CreateVersions(IEnumerable<IStoreObject> all, ObjectKind kind) =>
         from o in all
@@ -99,7 +120,8 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             Remarks = Remarks(
                 v.Number < newest ? "earlier version" : null,
                 v.Data is Secret { Internal: true } ? "kept by the managers" : null,
-                hosts.Any(h => h.SecretId == v.Data.Id) ? "certificate in use" : null),
+                hosts.Any(h => h.SecretId == v.Data.Id) ? "certificate in use" : null
+            ),
         };
 
     // The cluster has no objects for these volumes. A node creates one when a task first needs it.
@@ -108,7 +130,11 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         from mount in service.Spec?.Task?.Container?.Mounts ?? []
         where mount is { Type: Mount.Types.Type.Volume, Source.Length: > 0 }
         group service by (Driver: Texts.OrNull(mount.VolumeOptions?.DriverConfig?.Name) ?? "local", mount.Source) into users
-        select new ObjectRow($"{users.Key.Driver}/{users.Key.Source}", users.Key.Source, [.. users.Select(static s => s.Id).Distinct(StringComparer.Ordinal)])
+        select new ObjectRow(
+            $"{users.Key.Driver}/{users.Key.Source}",
+            users.Key.Source,
+            [.. users.Select(static s => s.Id).Distinct(StringComparer.Ordinal)]
+        )
         {
             Driver = users.Key.Driver,
             IsLocal = true,

@@ -27,11 +27,11 @@ internal static class SettingChanges
     /// <summary>Removes the values of environment variables, because they often contain passwords.</summary>
     /// <returns>The differences with the names of the variables.</returns>
     public static IReadOnlyList<SettingChange> WithoutValues(IReadOnlyList<SettingChange> changes) =>
-    [
-        .. changes.Select(static c => c.Name.EndsWith(Environment, StringComparison.Ordinal)
-            ? c with { Before = NameOf(c.Before), After = NameOf(c.After) }
-            : c),
-    ];
+        [
+            .. changes.Select(static c =>
+                c.Name.EndsWith(Environment, StringComparison.Ordinal) ? c with { Before = NameOf(c.Before), After = NameOf(c.After) } : c
+            ),
+        ];
 
     private static string? NameOf(string? variable) => variable?.Split('=')[0];
 }

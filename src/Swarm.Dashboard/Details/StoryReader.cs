@@ -30,12 +30,15 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             [.. story.MissingNodes.Select(Create)],
             SettingChanges.Read(history.Service.Spec, showsValues),
             CreateHistory(history, showsValues),
-            feed.GetUsage(history.Service.Id))
+            feed.GetUsage(history.Service.Id)
+        )
         {
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
-            Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling] ? scaling : null,
+            Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling]
+                ? scaling
+                : null,
             ClientAddresses = await cluster.ReadClientAddressesAsync(history.Service, cancellationToken),
             Hosts = await cluster.ReadHostsAsync(ServiceRows.NameOf(history.Service), cancellationToken),
         };
@@ -46,17 +49,19 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
     public async Task<SlotDetails> ReadTaskAsync(string id, CancellationToken cancellationToken) =>
         Create(await client.Tasks.ExplainAsync(id, cancellationToken));
 
-    private static SlotDetails Create(SlotStory slot) => new(
-        slot.Name,
-        slot.TaskId,
-        Texts.Of(slot.Condition),
-        slot.Summary,
-        [.. slot.Obstacles.Select(Create)],
-        [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count))])
-    {
-        Since = slot.Since,
-        Advice = Texts.OrNull(slot.Advice),
-    };
+    private static SlotDetails Create(SlotStory slot) =>
+        new(
+            slot.Name,
+            slot.TaskId,
+            Texts.Of(slot.Condition),
+            slot.Summary,
+            [.. slot.Obstacles.Select(Create)],
+            [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count))]
+        )
+        {
+            Since = slot.Since,
+            Advice = Texts.OrNull(slot.Advice),
+        };
 
     private static Obstacle Create(NodeObstacle obstacle) => new(obstacle.NodeId, obstacle.Node, obstacle.Text);
 
@@ -68,18 +73,20 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         {
             // After a rollback, the author has changed an earlier revision.
             before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
-            IReadOnlyList<SettingChange> changes = before?.Spec is { } old && revision.Spec is { } spec
-                ? SettingChanges.Between(old, spec)
-                : [];
-            revisions.Add(new Revision(
-                revision.Number,
-                revision.Number == history.Current,
-                revision.CreatedAt.ToTime(),
-                showsValues ? changes : SettingChanges.WithoutValues(changes))
-            {
-                Author = Texts.OrNull(revision.Author),
-                RestoredBy = Texts.OrNull(revision.RestoredBy),
-            });
+            IReadOnlyList<SettingChange> changes =
+                before?.Spec is { } old && revision.Spec is { } spec ? SettingChanges.Between(old, spec) : [];
+            revisions.Add(
+                new Revision(
+                    revision.Number,
+                    revision.Number == history.Current,
+                    revision.CreatedAt.ToTime(),
+                    showsValues ? changes : SettingChanges.WithoutValues(changes)
+                )
+                {
+                    Author = Texts.OrNull(revision.Author),
+                    RestoredBy = Texts.OrNull(revision.RestoredBy),
+                }
+            );
             before = revision;
         }
 

@@ -13,29 +13,30 @@ internal sealed class ApiHandler(ILogger logger)
 {
     /// <summary>Creates the delegate of a route.</summary>
     /// <param name="handle">Handles a request. It can throw a <see cref="SwarmException"/>.</param>
-    public RequestDelegate Create(Func<HttpContext, Task> handle) => async http =>
-    {
-        ApiResponse.Protect(http.Response);
-        if (SiteCheck.FindProblem(http.Request) is { } problem)
+    public RequestDelegate Create(Func<HttpContext, Task> handle) =>
+        async http =>
         {
-            await ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, problem);
-            return;
-        }
+            ApiResponse.Protect(http.Response);
+            if (SiteCheck.FindProblem(http.Request) is { } problem)
+            {
+                await ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, problem);
+                return;
+            }
 
-        try
-        {
-            await handle(http);
-        }
-        catch (Exception) when (http.RequestAborted.IsCancellationRequested)
-        {
-            // The user has closed the page.
-        }
-        catch (Exception e) when (!http.Response.HasStarted)
-        {
-            (int status, string error) = Describe(http, e);
-            await ApiResponse.WriteErrorAsync(http, status, error);
-        }
-    };
+            try
+            {
+                await handle(http);
+            }
+            catch (Exception) when (http.RequestAborted.IsCancellationRequested)
+            {
+                // The user has closed the page.
+            }
+            catch (Exception e) when (!http.Response.HasStarted)
+            {
+                (int status, string error) = Describe(http, e);
+                await ApiResponse.WriteErrorAsync(http, status, error);
+            }
+        };
 
     private (int Status, string Error) Describe(HttpContext http, Exception e)
     {
@@ -52,7 +53,10 @@ internal sealed class ApiHandler(ILogger logger)
                 return (StatusCodes.Status400BadRequest, "the request does not contain valid JSON");
             default:
                 DashboardLog.RequestFailed(logger, http.Request.Method, http.Request.Path, e);
-                return (StatusCodes.Status500InternalServerError, "the request failed because of a defect in this software. The log has the details");
+                return (
+                    StatusCodes.Status500InternalServerError,
+                    "the request failed because of a defect in this software. The log has the details"
+                );
         }
     }
 }

@@ -12,7 +12,8 @@ namespace Swarm.Dashboard.Http;
 internal static class ApiResponse
 {
     // The page contains scripts only as files. Terminals and charts create styles while they run.
-    private const string ContentPolicy = "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
+    private const string ContentPolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
         + "font-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
     /// <summary>Adds the headers that protect the user. Other sites cannot show the page in a frame, or load its data.</summary>
@@ -49,14 +50,17 @@ internal static class ApiResponse
     }
 
     /// <summary>Gets the HTTP status for an error of the cluster.</summary>
-    public static int GetStatus(SwarmErrorCode code) => code switch
-    {
-        SwarmErrorCode.InvalidArgument => StatusCodes.Status400BadRequest,
-        SwarmErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
-        SwarmErrorCode.NotFound => StatusCodes.Status404NotFound,
-        SwarmErrorCode.AlreadyExists or SwarmErrorCode.FailedPrecondition or SwarmErrorCode.OutOfSequence or SwarmErrorCode.Unimplemented =>
-            StatusCodes.Status409Conflict,
-        SwarmErrorCode.Internal => StatusCodes.Status500InternalServerError,
-        _ => StatusCodes.Status503ServiceUnavailable,
-    };
+    public static int GetStatus(SwarmErrorCode code) =>
+        code switch
+        {
+            SwarmErrorCode.InvalidArgument => StatusCodes.Status400BadRequest,
+            SwarmErrorCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            SwarmErrorCode.NotFound => StatusCodes.Status404NotFound,
+            SwarmErrorCode.AlreadyExists
+            or SwarmErrorCode.FailedPrecondition
+            or SwarmErrorCode.OutOfSequence
+            or SwarmErrorCode.Unimplemented => StatusCodes.Status409Conflict,
+            SwarmErrorCode.Internal => StatusCodes.Status500InternalServerError,
+            _ => StatusCodes.Status503ServiceUnavailable,
+        };
 }

@@ -40,7 +40,9 @@ internal static class SiteCheck
         string host = request.Host.Host.Trim('[', ']');
 
         // Nobody can buy a name without a dot.
-        return isBrowser && host.Contains('.', StringComparison.Ordinal) && !IPAddress.TryParse(host, out _)
+        return isBrowser
+            && host.Contains('.', StringComparison.Ordinal)
+            && !IPAddress.TryParse(host, out _)
             && !host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
     }
 
@@ -56,7 +58,8 @@ internal static class SiteCheck
 
         // Browsers send a client certificate only after they have checked that the certificate of the server contains the name.
         bool hasForeignName = http.Connection.ClientCertificate is null && HasForeignName(http.Request);
-        return http.Connection.LocalIpAddress is not null && http.User.Identity?.IsAuthenticated != true
+        return http.Connection.LocalIpAddress is not null
+            && http.User.Identity?.IsAuthenticated != true
             && (hasForeignName || (!isForwarded && FindProblem(http.Request) is not null));
     }
 

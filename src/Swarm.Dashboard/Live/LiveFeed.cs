@@ -127,7 +127,8 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
     // SwarmKit's managers never support this.
     private static readonly TimeSpan UsageRetryDelay = TimeSpan.FromSeconds(15);
 
-    public override Task RunAsync(CancellationToken stop) => Task.WhenAll(base.RunAsync(stop), FollowManagersAsync(stop), MeasureAsync(stop));
+    public override Task RunAsync(CancellationToken stop) =>
+        Task.WhenAll(base.RunAsync(stop), FollowManagersAsync(stop), MeasureAsync(stop));
 
     protected override ObjectWatchOptions CreateOptions() => new() { ReconnectTimeout = ReconnectTimeout };
 
@@ -171,12 +172,14 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
         }
     }
 
-    private static string? Describe(DateTimeOffset? noLeaderSince) => noLeaderSince is { } since
-        ? string.Create(
-            CultureInfo.InvariantCulture,
-            $"This page shows an earlier state, because the managers have had no leader at least since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
-                + $"Changes are not possible. Start more than half of the managers")
-        : null;
+    private static string? Describe(DateTimeOffset? noLeaderSince) =>
+        noLeaderSince is { } since
+            ? string.Create(
+                CultureInfo.InvariantCulture,
+                $"This page shows an earlier state, because the managers have had no leader at least since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
+                    + $"Changes are not possible. Start more than half of the managers"
+            )
+            : null;
 
     private void Report(bool isNew, string? problem)
     {

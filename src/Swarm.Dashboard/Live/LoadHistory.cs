@@ -51,8 +51,10 @@ internal sealed class LoadHistory
     {
         HashSet<string> missing = [.. report.MissingNodeIds];
         Dictionary<string, Resources> measured = nodes
-            .Where(n => n is { Status.State: NodeStatus.Types.State.Ready, Description.Resources: { NanoCpus: > 0, MemoryBytes: > 0 } }
-                && !missing.Contains(n.Id))
+            .Where(n =>
+                n is { Status.State: NodeStatus.Types.State.Ready, Description.Resources: { NanoCpus: > 0, MemoryBytes: > 0 } }
+                && !missing.Contains(n.Id)
+            )
             .ToDictionary(static n => n.Id, static n => n.Description.Resources, StringComparer.Ordinal);
         TaskUsage[] tasks = [.. report.Tasks.Where(t => measured.ContainsKey(t.NodeId))];
         if (measured.Count == 0)
@@ -65,13 +67,18 @@ internal sealed class LoadHistory
             // The processor time also contains the load between two measurements.
             TimeSpan passed = now - _measuredAt;
             bool isNext = passed >= Interval / 2 && passed <= Step;
-            double cpus = tasks.Sum(t => isNext && _processorTimes.TryGetValue(t.TaskId, out TimeSpan before) && TimeOf(t) >= before
-                ? (TimeOf(t) - before) / passed * NanoCpus
-                : t.NanoCpus);
-            _samples.Enqueue(new LoadRow(
-                now,
-                cpus / measured.Values.Sum(static r => (double)r.NanoCpus),
-                tasks.Sum(static t => (double)t.MemoryBytes) / measured.Values.Sum(static r => (double)r.MemoryBytes)));
+            double cpus = tasks.Sum(t =>
+                isNext && _processorTimes.TryGetValue(t.TaskId, out TimeSpan before) && TimeOf(t) >= before
+                    ? (TimeOf(t) - before) / passed * NanoCpus
+                    : t.NanoCpus
+            );
+            _samples.Enqueue(
+                new LoadRow(
+                    now,
+                    cpus / measured.Values.Sum(static r => (double)r.NanoCpus),
+                    tasks.Sum(static t => (double)t.MemoryBytes) / measured.Values.Sum(static r => (double)r.MemoryBytes)
+                )
+            );
             if (_samples.Count > MaxSamples)
             {
                 _samples.Dequeue();
@@ -90,13 +97,14 @@ internal sealed class LoadHistory
             return
             [
                 .. from sample in _samples
-                   where sample.At <= now && sample.At > now.AddDays(-1)
-                   group sample by sample.At.UtcTicks / Step.Ticks into step
-                   orderby step.Key
-                   select new LoadRow(
-                       new DateTimeOffset(step.Key * Step.Ticks, TimeSpan.Zero),
-                       Math.Round(step.Average(static s => s.Cpus), 4),
-                       Math.Round(step.Average(static s => s.Memory), 4)),
+                where sample.At <= now && sample.At > now.AddDays(-1)
+                group sample by sample.At.UtcTicks / Step.Ticks into step
+                orderby step.Key
+                select new LoadRow(
+                    new DateTimeOffset(step.Key * Step.Ticks, TimeSpan.Zero),
+                    Math.Round(step.Average(static s => s.Cpus), 4),
+                    Math.Round(step.Average(static s => s.Memory), 4)
+                ),
             ];
         }
     }
@@ -108,8 +116,12 @@ internal sealed class LoadHistory
         UsageReport report = await client.Tasks.ReadUsageAsync(cancellationToken: cancel).FirstAsync(cancel);
 
         // Nobody can measure tasks inside host programs. If only such tasks run, the load is unknown.
-        if (report.Tasks.Count > 0 || !(await client.Tasks.ListAsync(new() { DesiredStates = { TaskState.Running } }, cancel))
-            .Any(static t => t.Status?.State == TaskState.Running))
+        if (
+            report.Tasks.Count > 0
+            || !(await client.Tasks.ListAsync(new() { DesiredStates = { TaskState.Running } }, cancel)).Any(static t =>
+                t.Status?.State == TaskState.Running
+            )
+        )
         {
             Add(time.GetUtcNow(), report, await client.Nodes.ListAsync(null, cancel));
         }

@@ -23,7 +23,8 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
     private static bool IsFromLink(HttpContext http) => http.User.Identity?.AuthenticationType == DashboardLogin.Scheme;
 
     /// <summary>Gets whether the user may change the cluster.</summary>
-    public async Task<bool> CanChangeAsync(HttpContext http) => options.ChangePolicy is not { } policy
+    public async Task<bool> CanChangeAsync(HttpContext http) =>
+        options.ChangePolicy is not { } policy
         || (await http.RequestServices.GetRequiredService<IAuthorizationService>().AuthorizeAsync(http.User, http, policy)).Succeeded;
 
     /// <summary>Rejects users who may only read.</summary>

@@ -21,10 +21,9 @@ internal sealed class DashboardLinkService(SwarmDashboardLinks links) : Dashboar
         // After the client is revoked, its links and their sessions must not work.
         string client = caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient ? caller.NodeId : "";
         DashboardLink link = links.Create(new LinkPermissions(request.ReadOnly, client));
-        return Task.FromResult(new CreateDashboardLinkResponse
-        {
-            Address = link.Address.AbsoluteUri, ExpiresAt = Timestamp.FromDateTimeOffset(link.ExpiresAt),
-        });
+        return Task.FromResult(
+            new CreateDashboardLinkResponse { Address = link.Address.AbsoluteUri, ExpiresAt = Timestamp.FromDateTimeOffset(link.ExpiresAt) }
+        );
     }
 }
 

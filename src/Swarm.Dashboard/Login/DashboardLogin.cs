@@ -32,10 +32,13 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
 
     /// <summary>Finds the session that the page has added to a request.</summary>
     /// <returns>The session. Null if there is none.</returns>
-    public static string? FindSession(HttpRequest request) => request.Headers[SessionHeader].ToString() is { Length: > 0 } session
-        ? session
-        : request.Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol)
-            .FirstOrDefault(static p => p.StartsWith(SessionProtocol, StringComparison.Ordinal))?[SessionProtocol.Length..];
+    public static string? FindSession(HttpRequest request) =>
+        request.Headers[SessionHeader].ToString() is { Length: > 0 } session
+            ? session
+            : request
+                .Headers.GetCommaSeparatedValues(HeaderNames.SecWebSocketProtocol)
+                .FirstOrDefault(static p => p.StartsWith(SessionProtocol, StringComparison.Ordinal))
+                ?[SessionProtocol.Length..];
 
     /// <summary>Adds the page that uses a link. Everyone can open it.</summary>
     /// <param name="page">The path of the dashboard.</param>
@@ -53,7 +56,9 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
         if (links.Use(request.Code) is not { } link)
         {
             throw new SwarmException(
-                SwarmErrorCode.PermissionDenied, "this link was already used, or it has expired. Run 'swarmctl dashboard login' again");
+                SwarmErrorCode.PermissionDenied,
+                "this link was already used, or it has expired. Run 'swarmctl dashboard login' again"
+            );
         }
 
         var identity = new ClaimsIdentity(Scheme);
@@ -78,9 +83,13 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
     {
         IServiceProvider services = http.RequestServices;
         var sessions = new ClientSessions(
-            services.GetRequiredService<SwarmClient>(), services.GetService<TimeProvider>() ?? TimeProvider.System);
-        return await sessions.FindAsync(id, http.RequestAborted) ?? throw new SwarmException(
-            SwarmErrorCode.PermissionDenied,
-            "the client that created this link was revoked, or it has expired. Request a new client file from an administrator of the cluster");
+            services.GetRequiredService<SwarmClient>(),
+            services.GetService<TimeProvider>() ?? TimeProvider.System
+        );
+        return await sessions.FindAsync(id, http.RequestAborted)
+            ?? throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "the client that created this link was revoked, or it has expired. Request a new client file from an administrator of the cluster"
+            );
     }
 }

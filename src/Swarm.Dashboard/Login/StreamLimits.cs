@@ -27,7 +27,8 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"too many pages are open (the limit is {options.MaxStreams} streams). Close some of them, and try again");
+                    $"too many pages are open (the limit is {options.MaxStreams} streams). Close some of them, and try again"
+                );
             }
 
             // The policy of the application is checked only at the start of a stream. So a user who loses it can continue for a limited time.
@@ -35,7 +36,8 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(
                 http.RequestAborted,
                 limit.Token,
-                http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None);
+                http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
+            );
             Task following = sessions.FollowAsync(http.User, stop);
             try
             {

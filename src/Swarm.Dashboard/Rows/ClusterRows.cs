@@ -70,7 +70,8 @@ internal sealed class ClusterRows : IClusterCopy
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
-        IStoreObject[] missing = typeof(T) == typeof(Node) ? [.. _nodes.Values.Where(n => !ids.Contains(n.Id))]
+        IStoreObject[] missing =
+            typeof(T) == typeof(Node) ? [.. _nodes.Values.Where(n => !ids.Contains(n.Id))]
             : typeof(T) == typeof(Service)
                 ? [.. _groups.Values.Select(static g => g.Service).OfType<Service>().Where(s => !ids.Contains(s.Id))]
             : [.. _groups.Values.SelectMany(static g => g.Tasks.Values).Where(t => !ids.Contains(t.Id))];
@@ -81,7 +82,8 @@ internal sealed class ClusterRows : IClusterCopy
     public void SetManagers(IEnumerable<Node> managers)
     {
         Dictionary<string, ManagerStatus> before = _managers ?? [];
-        _managers = managers.Where(static n => n.ManagerStatus is not null)
+        _managers = managers
+            .Where(static n => n.ManagerStatus is not null)
             .ToDictionary(static n => n.Id, static n => n.ManagerStatus, StringComparer.Ordinal);
         SetNodeRows(before.Keys.Union(_managers.Keys, StringComparer.Ordinal));
     }
@@ -115,7 +117,8 @@ internal sealed class ClusterRows : IClusterCopy
             [.. rows.OfType<NodeRow>()],
             [.. rows.OfType<ServiceRow>()],
             [.. rows.OfType<TaskRow>()],
-            [.. (changed ?? []).Where(id => !_rows.ContainsKey(id)).Order(StringComparer.Ordinal)]);
+            [.. (changed ?? []).Where(id => !_rows.ContainsKey(id)).Order(StringComparer.Ordinal)]
+        );
     }
 
     // A new node changes the rows of the nodes that it replaces.
@@ -240,20 +243,26 @@ internal static class TaskRows
         }
     }
 
-    private static TaskRow Create(ClusterTask task, ClusterTask[] slot) => new(task.Id, Texts.Of(task.ObservedState()))
-    {
-        Service = Texts.OrNull(task.ServiceId),
-        Node = Texts.OrNull(task.NodeId),
-        Slot = task.Slot,
-        IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
-        Since = task.Status?.Timestamp.ToTime(),
-        Restarts = RestartBackoff.GetRestarts(task),
-        Reason = Texts.OrNull(ReasonOf(task, slot)),
-    };
+    private static TaskRow Create(ClusterTask task, ClusterTask[] slot) =>
+        new(task.Id, Texts.Of(task.ObservedState()))
+        {
+            Service = Texts.OrNull(task.ServiceId),
+            Node = Texts.OrNull(task.NodeId),
+            Slot = task.Slot,
+            IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
+            Since = task.Status?.Timestamp.ToTime(),
+            Restarts = RestartBackoff.GetRestarts(task),
+            Reason = Texts.OrNull(ReasonOf(task, slot)),
+        };
 
     // In a global service, each node is a slot. Each task without a service is alone.
     private static (ulong, string) SlotOf(ClusterTask task, Service? service) =>
-        (task.Slot, task.ServiceId.Length == 0 ? task.Id : TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
+        (
+            task.Slot,
+            task.ServiceId.Length == 0 ? task.Id
+            : TaskNaming.HasSlotNumber(task, service) ? ""
+            : task.NodeId
+        );
 
     private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 
@@ -263,8 +272,12 @@ internal static class TaskRows
     {
         ClusterTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
         bool endedByItself = newest.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
-        return service is not null && endedByItself && newest.DesiredState < TaskState.Remove
-            && !(newest.Slot > service.Spec.Replicated?.Replicas) && (!service.IsJob() || newest.GetRun() == service.GetRun())
+        return
+            service is not null
+            && endedByItself
+            && newest.DesiredState < TaskState.Remove
+            && !(newest.Slot > service.Spec.Replicated?.Replicas)
+            && (!service.IsJob() || newest.GetRun() == service.GetRun())
             ? newest
             : null;
     }
@@ -273,8 +286,8 @@ internal static class TaskRows
     private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
         string own = TaskReasons.Of(task);
-        return own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete
-            ? own
-            : TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous : "";
+        return own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete ? own
+            : TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous
+            : "";
     }
 }

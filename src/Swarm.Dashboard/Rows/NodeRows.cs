@@ -18,7 +18,8 @@ internal static class NodeRows
     {
         // A node gets the role before it joins the other managers. It is a manager when it can vote.
         NodeRole role = manager is null or { Leader: false, Reachability: RaftMemberStatus.Types.Reachability.Unknown }
-            ? NodeRole.Worker : node.Role;
+            ? NodeRole.Worker
+            : node.Role;
         NodeStatus status = node.Status ?? new NodeStatus();
         NodeSpec spec = node.Spec ?? new NodeSpec();
         NodeDescription description = node.Description ?? new NodeDescription();
@@ -38,19 +39,31 @@ internal static class NodeRows
     }
 
     // A Docker Engine that is a node itself has only its own version.
-    private static string DescribeVersion(Node node) => string.Join(
-        ", ",
-        new[] { node.GetVersion(), node.Description?.Engine is { EngineVersion.Length: > 0 } engine ? $"Docker {engine.EngineVersion}" : "" }
-            .Where(static v => v.Length > 0));
+    private static string DescribeVersion(Node node) =>
+        string.Join(
+            ", ",
+            new[]
+            {
+                node.GetVersion(),
+                node.Description?.Engine is { EngineVersion.Length: > 0 } engine ? $"Docker {engine.EngineVersion}" : "",
+            }.Where(static v => v.Length > 0)
+        );
 
     /// <summary>Gets the name of a node: its own name, its hostname, or its id.</summary>
-    public static string NameOf(Node node) => node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
+    public static string NameOf(Node node) =>
+        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
         : node.Description is { Hostname.Length: > 0 } host ? host.Hostname
         : node.Id;
 
-    private static string DescribeLabels(Annotations? annotations) => annotations is null ? "" : string.Join(", ", annotations.Labels
-        .OrderBy(static l => l.Key, StringComparer.Ordinal)
-        .Select(static l => l.Value.Length > 0 ? $"{l.Key}={l.Value}" : l.Key));
+    private static string DescribeLabels(Annotations? annotations) =>
+        annotations is null
+            ? ""
+            : string.Join(
+                ", ",
+                annotations
+                    .Labels.OrderBy(static l => l.Key, StringComparer.Ordinal)
+                    .Select(static l => l.Value.Length > 0 ? $"{l.Key}={l.Value}" : l.Key)
+            );
 
     private static string RoleOf(NodeRole role) => role == NodeRole.Manager ? "manager" : "worker";
 }

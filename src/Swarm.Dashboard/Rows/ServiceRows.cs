@@ -16,7 +16,12 @@ internal static class ServiceRows
     {
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
         return new ServiceRow(
-            service.Id, progress.Name, ModeOf(service.Spec), TaskWork.GetName(service.Spec?.Task), Texts.Of(progress.Phase))
+            service.Id,
+            progress.Name,
+            ModeOf(service.Spec),
+            TaskWork.GetName(service.Spec?.Task),
+            Texts.Of(progress.Phase)
+        )
         {
             HasImage = service.Spec?.Task?.Container is not null,
             Desired = progress.Desired,
@@ -26,20 +31,24 @@ internal static class ServiceRows
             UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime(),
             CanRollBack = service.PreviousSpec is not null,
             Reason = Texts.OrNull(progress.Reason),
-            Stack = service.Spec?.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true ? Texts.OrNull(stack) : null,
+            Stack =
+                service.Spec?.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
+                    ? Texts.OrNull(stack)
+                    : null,
             Ports = Texts.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
         };
     }
 
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? service.Id;
 
-    private static string ModeOf(ServiceSpec? spec) => spec?.ModeCase switch
-    {
-        ServiceSpec.ModeOneofCase.Global => "global",
-        ServiceSpec.ModeOneofCase.ReplicatedJob => "replicated-job",
-        ServiceSpec.ModeOneofCase.GlobalJob => "global-job",
-        _ => "replicated",
-    };
+    private static string ModeOf(ServiceSpec? spec) =>
+        spec?.ModeCase switch
+        {
+            ServiceSpec.ModeOneofCase.Global => "global",
+            ServiceSpec.ModeOneofCase.ReplicatedJob => "replicated-job",
+            ServiceSpec.ModeOneofCase.GlobalJob => "global-job",
+            _ => "replicated",
+        };
 
     private static IEnumerable<PortConfig> PortsOf(Service service) =>
         service.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : service.Spec?.Endpoint?.Ports ?? [];

@@ -10,18 +10,18 @@ internal static class UsageRows
     private const double NanoCpus = 1_000_000_000;
 
     /// <summary>Creates the rows of all nodes and services.</summary>
-    public static UsageState Create(IReadOnlyList<TaskUsage> tasks) => new(
-        Sum(tasks, static t => t.NodeId),
-        Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId));
+    public static UsageState Create(IReadOnlyList<TaskUsage> tasks) =>
+        new(Sum(tasks, static t => t.NodeId), Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId));
 
     public static UsageRow Create(TaskUsage task) => Create(task.TaskId, task.NanoCpus, task.MemoryBytes);
 
     private static IReadOnlyList<UsageRow> Sum(IEnumerable<TaskUsage> tasks, Func<TaskUsage, string> owner) =>
-    [
-        .. tasks.GroupBy(owner, StringComparer.Ordinal)
-            .OrderBy(static g => g.Key, StringComparer.Ordinal)
-            .Select(static g => Create(g.Key, g.Sum(static t => t.NanoCpus), g.Sum(static t => t.MemoryBytes))),
-    ];
+        [
+            .. tasks
+                .GroupBy(owner, StringComparer.Ordinal)
+                .OrderBy(static g => g.Key, StringComparer.Ordinal)
+                .Select(static g => Create(g.Key, g.Sum(static t => t.NanoCpus), g.Sum(static t => t.MemoryBytes))),
+        ];
 
     // More digits would only make the messages longer.
     private static UsageRow Create(string id, long nanoCpus, long memoryBytes) => new(id, Math.Round(nanoCpus / NanoCpus, 3), memoryBytes);

@@ -65,9 +65,11 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
             await socket.SendAsync(text.AsMemory(), WebSocketMessageType.Text, endOfMessage: true, limit.Token);
 
             // Without a reader, this also waits until the page has received the message.
-            await (isReading
-                ? socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token)
-                : socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token));
+            await (
+                isReading
+                    ? socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token)
+                    : socket.CloseAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token)
+            );
         }
         catch (Exception e) when (e is WebSocketException or OperationCanceledException or ObjectDisposedException or IOException)
         {
@@ -137,17 +139,19 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
         string command = query["command"].ToString();
         return new ShellRequest(
             ["/bin/sh", "-c", command.Length > 0 ? command : BestShell],
-            CreateSize(ReadNumber(query, "columns", 80), ReadNumber(query, "rows", 24)));
+            CreateSize(ReadNumber(query, "columns", 80), ReadNumber(query, "rows", 24))
+        );
     }
 
     /// <summary>Creates the size of a terminal.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a number is out of range.</exception>
-    public static TerminalSize CreateSize(int columns, int rows) => columns is >= 1 and <= MaxSize && rows is >= 1 and <= MaxSize
-        ? new TerminalSize { Columns = (uint)columns, Rows = (uint)rows }
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the terminal needs 1 to {MaxSize} columns and rows");
+    public static TerminalSize CreateSize(int columns, int rows) =>
+        columns is >= 1 and <= MaxSize && rows is >= 1 and <= MaxSize
+            ? new TerminalSize { Columns = (uint)columns, Rows = (uint)rows }
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the terminal needs 1 to {MaxSize} columns and rows");
 
-    private static int ReadNumber(IQueryCollection query, string name, int otherwise) => query[name].ToString() is not { Length: > 0 } text
-        ? otherwise
+    private static int ReadNumber(IQueryCollection query, string name, int otherwise) =>
+        query[name].ToString() is not { Length: > 0 } text ? otherwise
         : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
         : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number");
 }

@@ -21,8 +21,13 @@ internal static class AddressResolver
     public static IPEndPoint FindListen(string text)
     {
         (string host, int port) = Split(text, "ListenAddr", DefaultPort);
-        IPAddress address = host.Length == 0 ? IPAddress.Any : Find(host) ?? throw EngineApiException.BadRequest(
-            "listen address must be an IP address or network interface (with optional port number)");
+        IPAddress address =
+            host.Length == 0
+                ? IPAddress.Any
+                : Find(host)
+                    ?? throw EngineApiException.BadRequest(
+                        "listen address must be an IP address or network interface (with optional port number)"
+                    );
         return new IPEndPoint(address, port);
     }
 
@@ -36,14 +41,18 @@ internal static class AddressResolver
         return FindOne(host) is { } address
             ? new IPEndPoint(address, given)
             : throw EngineApiException.BadRequest(
-                "advertise address must be a non-zero IP address or network interface (with optional port number)");
+                "advertise address must be a non-zero IP address or network interface (with optional port number)"
+            );
     }
 
     /// <summary>Finds the address of this node for traffic between tasks.</summary>
     /// <param name="text">An IP address, or the name of a network interface.</param>
     /// <exception cref="EngineApiException">The address is not valid.</exception>
-    public static IPAddress FindDataPath(string text) => FindOne(text) ?? throw EngineApiException.BadRequest(
-        "data path address must be a non-zero IP address or network interface (without a port number)");
+    public static IPAddress FindDataPath(string text) =>
+        FindOne(text)
+        ?? throw EngineApiException.BadRequest(
+            "data path address must be a non-zero IP address or network interface (without a port number)"
+        );
 
     /// <summary>Reads the address of another manager. The host can be any name.</summary>
     /// <param name="text">HOST:PORT or HOST.</param>
@@ -66,8 +75,8 @@ internal static class AddressResolver
 
         // An IPv6 address with a port has brackets.
         int colon = address.LastIndexOf(':');
-        bool hasPort = colon >= 0 && !address.EndsWith(']')
-            && (address.IndexOf(':', StringComparison.Ordinal) == colon || address[colon - 1] == ']');
+        bool hasPort =
+            colon >= 0 && !address.EndsWith(']') && (address.IndexOf(':', StringComparison.Ordinal) == colon || address[colon - 1] == ']');
         if (!hasPort)
         {
             return (address.Trim('[', ']'), defaultPort);
@@ -95,7 +104,9 @@ internal static class AddressResolver
     private static IPAddress FindAddress(NetworkInterface network)
     {
         IPAddress[] all =
-            [.. network.GetIPProperties().UnicastAddresses.Select(static a => a.Address).Where(static a => !a.IsIPv6LinkLocal)];
+        [
+            .. network.GetIPProperties().UnicastAddresses.Select(static a => a.Address).Where(static a => !a.IsIPv6LinkLocal),
+        ];
         IPAddress[] preferred = Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork);
         string family = preferred.Length > 0 ? "IPv4" : "IPv6";
         return (preferred.Length > 0 ? preferred : all) switch
@@ -103,7 +114,8 @@ internal static class AddressResolver
             [] => throw EngineApiException.BadRequest($"interface {network.Name} has no usable IPv4 or IPv6 address"),
             [var only] => only,
             [var first, var second, ..] => throw EngineApiException.BadRequest(
-                $"interface {network.Name} has more than one {family} address ({first} and {second})"),
+                $"interface {network.Name} has more than one {family} address ({first} and {second})"
+            ),
         };
     }
 }

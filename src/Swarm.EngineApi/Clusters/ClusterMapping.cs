@@ -113,55 +113,62 @@ internal static class ClusterMapping
         }
 
         target.ForceRotate = authority.ForceRotate == 0 ? target.ForceRotate : authority.ForceRotate;
-        target.ExternalCas.Add((authority.ExternalCas ?? []).Select(static external => new ExternalCA
-        {
-            Protocol = external.Protocol.Equals("cfssl", StringComparison.OrdinalIgnoreCase)
-                ? ExternalCA.Types.CAProtocol.Cfssl
-                : throw EngineApiException.BadRequest($"invalid protocol: \"{external.Protocol}\""),
-            Url = external.Url,
-            Options = { external.Options ?? [] },
-            CaCert = ByteString.CopyFromUtf8(external.CaCert),
-        }));
+        target.ExternalCas.Add(
+            (authority.ExternalCas ?? []).Select(static external => new ExternalCA
+            {
+                Protocol = external.Protocol.Equals("cfssl", StringComparison.OrdinalIgnoreCase)
+                    ? ExternalCA.Types.CAProtocol.Cfssl
+                    : throw EngineApiException.BadRequest($"invalid protocol: \"{external.Protocol}\""),
+                Url = external.Url,
+                Options = { external.Options ?? [] },
+                CaCert = ByteString.CopyFromUtf8(external.CaCert),
+            })
+        );
     }
 
-    private static DockerSwarmSpec ToDocker(ClusterSpec spec) => new()
-    {
-        Name = spec.Annotations?.Name ?? "",
-        Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
-        Orchestration = new DockerOrchestrationConfig
+    private static DockerSwarmSpec ToDocker(ClusterSpec spec) =>
+        new()
         {
-            TaskHistoryRetentionLimit = spec.Orchestration?.TaskHistoryRetentionLimit ?? SwarmDefaults.TaskHistoryRetentionLimit,
-        },
-        Raft = new DockerRaftConfig
-        {
-            SnapshotInterval = spec.Raft?.SnapshotInterval ?? 0,
-            KeepOldSnapshots = spec.Raft?.KeepOldSnapshots ?? 0,
-            LogEntriesForSlowFollowers = spec.Raft?.LogEntriesForSlowFollowers ?? 0,
-            ElectionTick = spec.Raft?.ElectionTick ?? 0,
-            HeartbeatTick = spec.Raft?.HeartbeatTick ?? 0,
-        },
-        Dispatcher = new DockerDispatcherConfig
-        {
-            HeartbeatPeriod = spec.Dispatcher?.HeartbeatPeriod is { } period ? GoTime.ToNanoseconds(period) : 0,
-        },
-        CaConfig = ToDocker(spec.CaConfig ?? new CAConfig()),
-        TaskDefaults = new DockerTaskDefaults { LogDriver = ValueMapping.ToDocker(spec.TaskDefaults?.LogDriver) },
-        EncryptionConfig = new DockerEncryptionConfig { AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false },
-    };
+            Name = spec.Annotations?.Name ?? "",
+            Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
+            Orchestration = new DockerOrchestrationConfig
+            {
+                TaskHistoryRetentionLimit = spec.Orchestration?.TaskHistoryRetentionLimit ?? SwarmDefaults.TaskHistoryRetentionLimit,
+            },
+            Raft = new DockerRaftConfig
+            {
+                SnapshotInterval = spec.Raft?.SnapshotInterval ?? 0,
+                KeepOldSnapshots = spec.Raft?.KeepOldSnapshots ?? 0,
+                LogEntriesForSlowFollowers = spec.Raft?.LogEntriesForSlowFollowers ?? 0,
+                ElectionTick = spec.Raft?.ElectionTick ?? 0,
+                HeartbeatTick = spec.Raft?.HeartbeatTick ?? 0,
+            },
+            Dispatcher = new DockerDispatcherConfig
+            {
+                HeartbeatPeriod = spec.Dispatcher?.HeartbeatPeriod is { } period ? GoTime.ToNanoseconds(period) : 0,
+            },
+            CaConfig = ToDocker(spec.CaConfig ?? new CAConfig()),
+            TaskDefaults = new DockerTaskDefaults { LogDriver = ValueMapping.ToDocker(spec.TaskDefaults?.LogDriver) },
+            EncryptionConfig = new DockerEncryptionConfig { AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false },
+        };
 
     // Do not add the signing certificate: without its key, which is secret, the next update would be rejected.
-    private static DockerCaConfig ToDocker(CAConfig authority) => new()
-    {
-        NodeCertExpiry = authority.NodeCertExpiry is { } expiry ? GoTime.ToNanoseconds(expiry) : 0,
-        ExternalCas = [.. authority.ExternalCas.Select(static external => new DockerExternalCa
+    private static DockerCaConfig ToDocker(CAConfig authority) =>
+        new()
         {
-            Protocol = external.Protocol.ToString().ToLowerInvariant(),
-            Url = external.Url,
-            Options = ObjectMapping.ToMap(external.Options),
-            CaCert = external.CaCert.ToStringUtf8(),
-        })],
-        ForceRotate = authority.ForceRotate,
-    };
+            NodeCertExpiry = authority.NodeCertExpiry is { } expiry ? GoTime.ToNanoseconds(expiry) : 0,
+            ExternalCas =
+            [
+                .. authority.ExternalCas.Select(static external => new DockerExternalCa
+                {
+                    Protocol = external.Protocol.ToString().ToLowerInvariant(),
+                    Url = external.Url,
+                    Options = ObjectMapping.ToMap(external.Options),
+                    CaCert = external.CaCert.ToStringUtf8(),
+                }),
+            ],
+            ForceRotate = authority.ForceRotate,
+        };
 
     // During a change of the root certificate, clients compare the issuer of each node with the new root.
     private static DockerTlsInfo ToTlsInfo(RootCA root)
@@ -169,8 +176,9 @@ internal static class ClusterMapping
         var info = new DockerTlsInfo { TrustRoot = root.CaCert.ToStringUtf8() };
         try
         {
-            CertificateAuthorityInfo issuer =
-                OperatingSystemCertificateIssuer.Instance.ReadAuthority(root.RootRotation?.CaCert ?? root.CaCert);
+            CertificateAuthorityInfo issuer = OperatingSystemCertificateIssuer.Instance.ReadAuthority(
+                root.RootRotation?.CaCert ?? root.CaCert
+            );
             (info.CertIssuerSubject, info.CertIssuerPublicKey) = (issuer.Subject.ToByteArray(), issuer.PublicKey.ToByteArray());
         }
         catch (SwarmException)

@@ -28,7 +28,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     public const string NotInSwarm = "This node is not part of a swarm";
 
-    public const string JoinContinues = "Timeout was reached before node joined. The attempt to join the swarm will continue in the "
+    public const string JoinContinues =
+        "Timeout was reached before node joined. The attempt to join the swarm will continue in the "
         + "background. Use the \"docker info\" command to see the current swarm status of your node.";
 
     public const string LeaveLocked = "Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.";
@@ -218,7 +219,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
     internal static string DescribeLoss(IReadOnlyList<ManagerMember>? members)
     {
         const string Start = "You are attempting to leave the swarm on a node that is participating as a manager. ";
-        const string End = "The only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. "
+        const string End =
+            "The only way to restore a swarm that has lost consensus is to reinitialize it with `--force-new-cluster`. "
             + "Use `--force` to suppress this message.";
         if (members is null)
         {

@@ -95,8 +95,11 @@ internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership mem
     private static bool ReadRotation(EngineRequest request, string name)
     {
         string text = request.Query(name);
-        return text.Length > 0 && (GoText.TryParseBool(text, out bool value, out _)
-            ? value
-            : throw EngineApiException.BadRequest($"invalid value for {name}: {text}"));
+        return text.Length > 0
+            && (
+                GoText.TryParseBool(text, out bool value, out _)
+                    ? value
+                    : throw EngineApiException.BadRequest($"invalid value for {name}: {text}")
+            );
     }
 }

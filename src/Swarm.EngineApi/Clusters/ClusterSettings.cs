@@ -23,7 +23,9 @@ internal static class ClusterSettings
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<SwarmNodeOptions> Read(DockerInitRequest request, string ownAddress)
     {
-        Action<SwarmNodeOptions> configure = Read(request, ownAddress, static (text, port) => AddressResolver.FindAdvertise(text, port).ToString());
+        Action<SwarmNodeOptions> configure = Read(request, ownAddress, static (text, port) =>
+            AddressResolver.FindAdvertise(text, port).ToString()
+        );
         CheckNetworks(request);
         return options =>
         {
@@ -39,11 +41,14 @@ internal static class ClusterSettings
     /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress) => Read(request, ownAddress, TryFindAdvertise);
+    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress) =>
+        Read(request, ownAddress, TryFindAdvertise);
 
     private static Action<SwarmNodeOptions> Read(DockerEntryRequest request, string ownAddress, Func<string, int, string?> findAdvertise)
     {
-        IPEndPoint listen = AddressResolver.FindListen(request.ListenAddr == DefaultAddress && ownAddress.Length > 0 ? ownAddress : request.ListenAddr);
+        IPEndPoint listen = AddressResolver.FindListen(
+            request.ListenAddr == DefaultAddress && ownAddress.Length > 0 ? ownAddress : request.ListenAddr
+        );
         string? advertise = request.AdvertiseAddr.Length == 0 ? null : findAdvertise(request.AdvertiseAddr, listen.Port);
         string? dataPath = request.DataPathAddr.Length == 0 ? null : AddressResolver.FindDataPath(request.DataPathAddr).ToString();
         NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
@@ -70,14 +75,15 @@ internal static class ClusterSettings
         }
     }
 
-    private static NodeSpec.Types.Availability? ReadAvailability(string text) => text.ToUpperInvariant() switch
-    {
-        "" => null,
-        "ACTIVE" => NodeSpec.Types.Availability.Active,
-        "PAUSE" => NodeSpec.Types.Availability.Pause,
-        "DRAIN" => NodeSpec.Types.Availability.Drain,
-        _ => throw EngineApiException.ServerError($"invalid Availability: \"{text}\""),
-    };
+    private static NodeSpec.Types.Availability? ReadAvailability(string text) =>
+        text.ToUpperInvariant() switch
+        {
+            "" => null,
+            "ACTIVE" => NodeSpec.Types.Availability.Active,
+            "PAUSE" => NodeSpec.Types.Availability.Pause,
+            "DRAIN" => NodeSpec.Types.Availability.Drain,
+            _ => throw EngineApiException.ServerError($"invalid Availability: \"{text}\""),
+        };
 
     private static void CheckNetworks(DockerInitRequest request)
     {
@@ -103,7 +109,8 @@ internal static class ClusterSettings
         if (request.DataPathPort is not 0 and (< DataPath.MinPort or > DataPath.MaxPort))
         {
             throw EngineApiException.ServerError(
-                $"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
+                $"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}"
+            );
         }
     }
 }

@@ -79,8 +79,7 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
             do
             {
                 FollowManager();
-            }
-            while (await timer.WaitForNextTickAsync(stoppingToken));
+            } while (await timer.WaitForNextTickAsync(stoppingToken));
         }
         catch (OperationCanceledException)
         {
@@ -118,9 +117,11 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
                 {
                     // The first item is the current state. Its newest objects are events since the last check. After a later reset, only
                     // the differences are known.
-                    IEnumerable<StoreChange> changes = !item.IsReset ? item.Changes
+                    IEnumerable<StoreChange> changes =
+                        !item.IsReset ? item.Changes
                         : last is not null ? item.View.ChangesSince(last, EventMapping.Kinds)
-                        : item.View.ChangesSince(StoreView.Empty, EventMapping.Kinds)
+                        : item
+                            .View.ChangesSince(StoreView.Empty, EventMapping.Kinds)
                             .Where(c => UnixTime.FromTimestamp(c.Subject.Meta?.CreatedAt) > checkedAt);
                     last = item.View;
                     Publish(changes);
@@ -160,7 +161,8 @@ internal sealed class EventSubscription(EventFilter filter, IEnumerable<DockerEv
     public const int MaxWaiting = 1024;
 
     private readonly Channel<DockerEvent> _events = Channel.CreateBounded<DockerEvent>(
-        new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true });
+        new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }
+    );
 
     /// <summary>Gets the selected events before the subscription.</summary>
     public IReadOnlyList<DockerEvent> History { get; } = [.. history.Where(filter.Matches)];
@@ -186,7 +188,17 @@ internal sealed class EventFilter(Filters filters)
 {
     // Each key matches events of all types: the filter 'container=web' also selects events of a service with this name.
     private static readonly string[] ObjectKeys =
-        ["daemon", "container", "plugin", "volume", "network", "node", "service", "secret", "config"];
+    [
+        "daemon",
+        "container",
+        "plugin",
+        "volume",
+        "network",
+        "node",
+        "service",
+        "secret",
+        "config",
+    ];
 
     // The actions of these events continue after a colon.
     private static readonly string[] LongActions = ["health_status", "exec_create", "exec_start"];
@@ -211,7 +223,13 @@ internal sealed class EventFilter(Filters filters)
 internal static class EventMapping
 {
     public static readonly ObjectKind[] Kinds =
-        [ObjectKind.Node, ObjectKind.Service, ObjectKind.Network, ObjectKind.Secret, ObjectKind.Config];
+    [
+        ObjectKind.Node,
+        ObjectKind.Service,
+        ObjectKind.Network,
+        ObjectKind.Secret,
+        ObjectKind.Config,
+    ];
 
     private const long NanosecondsPerSecond = 1_000_000_000;
 
@@ -271,7 +289,8 @@ internal static class EventMapping
                 attributes,
                 "replicas",
                 oldReplicated.Replicas.ToString(CultureInfo.InvariantCulture),
-                replicated.Replicas.ToString(CultureInfo.InvariantCulture));
+                replicated.Replicas.ToString(CultureInfo.InvariantCulture)
+            );
         }
 
         if (old.UpdateStatus is not null && service.UpdateStatus is not null)

@@ -50,8 +50,7 @@ internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, 
     /// <summary>Reads the events of a stream until the stream ends, or the connection to the engine is lost.</summary>
     /// <param name="stream">The stream. This method disposes it. Null has no events.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
-    public async IAsyncEnumerable<EngineEvent> ReadAsync(
-        Stream? stream, [EnumeratorCancellation] CancellationToken cancellationToken)
+    public async IAsyncEnumerable<EngineEvent> ReadAsync(Stream? stream, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var reader = new StreamReader(stream ?? Stream.Null);
         while (await ReadLineAsync(reader, cancellationToken) is { } line)
@@ -69,7 +68,11 @@ internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, 
     /// <param name="until">The time at which the events end. Null: never.</param>
     /// <param name="cancellationToken">Ends reading.</param>
     public async IAsyncEnumerable<EngineEvent> FollowAsync(
-        Stream? stream, long since, long? until, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Stream? stream,
+        long since,
+        long? until,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         while (true)
         {
@@ -88,8 +91,11 @@ internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, 
     // only the events of its containers, with the id of the network of the cluster.
     private async Task<string?> ShowAsync(string line, CancellationToken cancellationToken)
     {
-        if (!line.Contains($"\"type\":\"{ContainerNetwork.DriverPrefix}", StringComparison.Ordinal)
-            || JsonFields.Parse(Encoding.UTF8.GetBytes(line)) is not { } e || e.GetText("Type") != "network")
+        if (
+            !line.Contains($"\"type\":\"{ContainerNetwork.DriverPrefix}", StringComparison.Ordinal)
+            || JsonFields.Parse(Encoding.UTF8.GetBytes(line)) is not { } e
+            || e.GetText("Type") != "network"
+        )
         {
             return line;
         }

@@ -18,7 +18,8 @@ internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, Time
         if (until < since)
         {
             throw EngineApiException.BadRequest(
-                $"`since` time ({request.Query("since")}) cannot be after `until` time ({request.Query("until")})");
+                $"`since` time ({request.Query("since")}) cannot be after `until` time ({request.Query("until")})"
+            );
         }
 
         var filter = new EventFilter(Filters.Parse(request.Query("filters")));
@@ -63,8 +64,8 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
     {
         List<EngineEvent> events =
         [
-            .. cluster.History
-                .Where(e => e.TimeNano >= (since ?? 0) && e.TimeNano <= until)
+            .. cluster
+                .History.Where(e => e.TimeNano >= (since ?? 0) && e.TimeNano <= until)
                 .Select(static e => new EngineEvent(e.TimeNano, Write(e))),
         ];
         await foreach (EngineEvent e in engine.ReadAsync(await engine.OpenAsync(since, until, stop), stop))
@@ -99,8 +100,7 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
         }
     }
 
-    private async Task SendEngineAsync(
-        Stream? live, long now, long? until, SemaphoreSlim writing, CancellationToken cancellationToken)
+    private async Task SendEngineAsync(Stream? live, long now, long? until, SemaphoreSlim writing, CancellationToken cancellationToken)
     {
         await foreach (EngineEvent e in engine.FollowAsync(live, now + 1, until, cancellationToken))
         {

@@ -101,7 +101,11 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         try
         {
             return response?.StatusCode == HttpStatusCode.OK
-                ? await JsonDocument.ParseAsync(await response.Content.ReadAsStreamAsync(cancellationToken), cancellationToken: cancellationToken) : null;
+                ? await JsonDocument.ParseAsync(
+                    await response.Content.ReadAsStreamAsync(cancellationToken),
+                    cancellationToken: cancellationToken
+                )
+                : null;
         }
         catch (Exception e) when (e is JsonException || EngineLink.IsConnectionError(e))
         {
@@ -145,7 +149,12 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
     // Returns null if the engine does not respond.
     private async Task<HttpResponseMessage?> SendAsync(
-        string path, ApiVersion version, CancellationToken cancellationToken, HttpContent? content = null, HttpMethod? method = null)
+        string path,
+        ApiVersion version,
+        CancellationToken cancellationToken,
+        HttpContent? content = null,
+        HttpMethod? method = null
+    )
     {
         try
         {

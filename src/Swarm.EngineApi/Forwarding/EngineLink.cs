@@ -73,22 +73,25 @@ internal sealed class EngineLink : IDisposable
 
     /// <summary>Creates a client with its own connections.</summary>
     /// <param name="connected">Receives each new connection. Null if nobody needs them.</param>
-    public HttpMessageInvoker CreateClient(Action<Stream>? connected = null) => new(new SocketsHttpHandler
-    {
-        ActivityHeadersPropagator = null,
-        AllowAutoRedirect = false,
-        ConnectTimeout = ConnectTimeout,
-        RequestHeaderEncodingSelector = RepeatedHeader.Select,
-        ResponseDrainTimeout = TimeSpan.Zero,
-        UseCookies = false,
-        UseProxy = false,
-        ConnectCallback = async (_, cancellationToken) =>
-        {
-            Stream connection = await _connector.ConnectAsync(cancellationToken);
-            connected?.Invoke(connection);
-            return connection;
-        },
-    });
+    public HttpMessageInvoker CreateClient(Action<Stream>? connected = null) =>
+        new(
+            new SocketsHttpHandler
+            {
+                ActivityHeadersPropagator = null,
+                AllowAutoRedirect = false,
+                ConnectTimeout = ConnectTimeout,
+                RequestHeaderEncodingSelector = RepeatedHeader.Select,
+                ResponseDrainTimeout = TimeSpan.Zero,
+                UseCookies = false,
+                UseProxy = false,
+                ConnectCallback = async (_, cancellationToken) =>
+                {
+                    Stream connection = await _connector.ConnectAsync(cancellationToken);
+                    connected?.Invoke(connection);
+                    return connection;
+                },
+            }
+        );
 
     /// <summary>Creates the error for a failed request.</summary>
     public EngineApiException CreateError(Exception cause) => EngineApiException.Unavailable(_connector.DescribeError(cause));
@@ -121,13 +124,15 @@ internal sealed class EngineLink : IDisposable
             {
                 throw EngineApiException.Unavailable(
                     $"the address of the Docker Engine, {_connector.Endpoint}, is the address of this API. "
-                        + "Set the address of a Docker Engine, and check the variable DOCKER_HOST of this program.");
+                        + "Set the address of a Docker Engine, and check the variable DOCKER_HOST of this program."
+                );
             }
 
             if (!response.IsSuccessStatusCode)
             {
                 throw EngineApiException.Unavailable(
-                    $"the Docker Engine at {_connector.Endpoint} is not ready: it responds with status {(int)response.StatusCode}");
+                    $"the Docker Engine at {_connector.Endpoint} is not ready: it responds with status {(int)response.StatusCode}"
+                );
             }
 
             ApiVersion newest = FindHeader(response, "Api-Version") is { Length: > 0 } text ? ApiVersion.Parse(text) : ApiVersion.Oldest;
@@ -146,9 +151,11 @@ internal sealed class EngineLink : IDisposable
     private static string? FindHeader(HttpResponseMessage response, string name) =>
         response.Headers.TryGetValues(name, out IEnumerable<string>? values) ? values.FirstOrDefault() : null;
 
-    private EngineApiException NotResponding() => EngineApiException.Unavailable(
-        $"the Docker Engine at {_connector.Endpoint} does not respond. Commands for the swarm still work. "
-            + "Check the engine, for example with 'systemctl status docker'.");
+    private EngineApiException NotResponding() =>
+        EngineApiException.Unavailable(
+            $"the Docker Engine at {_connector.Endpoint} does not respond. Commands for the swarm still work. "
+                + "Check the engine, for example with 'systemctl status docker'."
+        );
 
     /// <param name="Ping">The response. It can still arrive after the time limit.</param>
     /// <param name="Result">The response within the time limit.</param>

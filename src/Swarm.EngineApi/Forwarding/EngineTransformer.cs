@@ -15,9 +15,7 @@ internal sealed class EngineTransformer : HttpTransformer
     // The engine describes itself in these headers. But clients must see the version of this API.
     private static readonly string[] OwnHeaders = ["Api-Version", "Docker-Experimental", "Ostype", "Server"];
 
-    private EngineTransformer()
-    {
-    }
+    private EngineTransformer() { }
 
     /// <summary>Gets the only instance.</summary>
     public static EngineTransformer Instance { get; } = new();
@@ -35,17 +33,27 @@ internal sealed class EngineTransformer : HttpTransformer
     public static string GetPrefix(ApiVersion version) => $"{EngineLink.BaseAddress}/v{version}";
 
     public override async ValueTask TransformRequestAsync(
-        HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
+        HttpContext httpContext,
+        HttpRequestMessage proxyRequest,
+        string destinationPrefix,
+        CancellationToken cancellationToken
+    )
     {
         await base.TransformRequestAsync(httpContext, proxyRequest, destinationPrefix, cancellationToken);
         proxyRequest.Headers.Host = null;
         RepeatedHeader.Keep(proxyRequest.Headers);
         proxyRequest.RequestUri = RequestUtilities.MakeDestinationAddress(
-            destinationPrefix, GetPath(httpContext), httpContext.Request.QueryString);
+            destinationPrefix,
+            GetPath(httpContext),
+            httpContext.Request.QueryString
+        );
     }
 
     public override async ValueTask<bool> TransformResponseAsync(
-        HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
+        HttpContext httpContext,
+        HttpResponseMessage? proxyResponse,
+        CancellationToken cancellationToken
+    )
     {
         if (proxyResponse is null)
         {

@@ -22,17 +22,20 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
         routes.Other(static (r, request) => r.ForwardAsync(request));
     }
 
-    private Task ForwardAsync(EngineRequest request) => Array.Exists(ClusterPaths, EngineTransformer.GetPath(request.Http).StartsWithSegments)
-        ? throw EngineApiException.NoRoute()
-        : engine.ForwardAsync(request);
+    private Task ForwardAsync(EngineRequest request) =>
+        Array.Exists(ClusterPaths, EngineTransformer.GetPath(request.Http).StartsWithSegments)
+            ? throw EngineApiException.NoRoute()
+            : engine.ForwardAsync(request);
 
     // The engine does not know which containers are tasks of the cluster.
     private async Task ListAsync(EngineRequest request)
     {
         string text = request.Query("filters");
-        if (!text.Contains(TaskFilter, StringComparison.Ordinal)
+        if (
+            !text.Contains(TaskFilter, StringComparison.Ordinal)
             || Filters.Parse(text).GetFlag(TaskFilter) is not { } isTask
-            || JsonNode.Parse(text) is not JsonObject filters)
+            || JsonNode.Parse(text) is not JsonObject filters
+        )
         {
             await engine.ForwardAsync(request);
             return;
@@ -44,7 +47,10 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
         string all = limit > 0 || request.Flag("all") ? "1" : "0";
         string size = request.Flag("size") ? "1" : "0";
         using JsonDocument? found = await engine.ReadAsync(
-            $"/containers/json?all={all}&size={size}&filters={Uri.EscapeDataString(filters.ToJsonString())}", request.Version, request.Aborted);
+            $"/containers/json?all={all}&size={size}&filters={Uri.EscapeDataString(filters.ToJsonString())}",
+            request.Version,
+            request.Aborted
+        );
         if (found is not { RootElement.ValueKind: JsonValueKind.Array })
         {
             // The engine responds with the reason.
@@ -57,6 +63,7 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
     }
 
     private static bool IsTask(JsonElement container) =>
-        container.TryGetProperty("Labels", out JsonElement labels) && labels.ValueKind == JsonValueKind.Object
-            && labels.TryGetProperty(TaskLabel, out _);
+        container.TryGetProperty("Labels", out JsonElement labels)
+        && labels.ValueKind == JsonValueKind.Object
+        && labels.TryGetProperty(TaskLabel, out _);
 }

@@ -39,7 +39,8 @@ internal interface INodeEngine
     Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
 
     /// <summary>Gets an object or list without a time limit. Engines with many files need minutes to measure volumes and containers.</summary>
-    Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken) => Task.FromResult<JsonDocument?>(null);
+    Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken) =>
+        Task.FromResult<JsonDocument?>(null);
 
     /// <summary>Changes something in the engine.</summary>
     /// <param name="path">The path and query without a version, for example <c>/networks/prune</c>.</param>

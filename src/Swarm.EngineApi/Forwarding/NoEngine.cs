@@ -10,13 +10,25 @@ namespace Swarm.EngineApi.Forwarding;
 internal sealed class NoEngine(string problem) : INodeEngine
 {
     /// <summary>The error text if the host program has configured no engine.</summary>
-    public const string NotConfigured = "This node has no Docker Engine, so only commands for the swarm work. "
+    public const string NotConfigured =
+        "This node has no Docker Engine, so only commands for the swarm work. "
         + "Start an engine, and set its address with DockerEngineApiOptions.Engine.";
 
     // The first parts of all paths that only an engine can handle.
     private static readonly string[] EnginePaths =
     [
-        "auth", "build", "commit", "containers", "distribution", "exec", "grpc", "images", "networks", "plugins", "session", "system",
+        "auth",
+        "build",
+        "commit",
+        "containers",
+        "distribution",
+        "exec",
+        "grpc",
+        "images",
+        "networks",
+        "plugins",
+        "session",
+        "system",
         "volumes",
     ];
 
@@ -40,15 +52,16 @@ internal sealed class NoEngine(string problem) : INodeEngine
     public Task<string?> FindProblemAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(problem);
 
     // 'docker inspect NAME' searches for containers, images and so on before services. It continues only after the status 404.
-    private EngineApiException FindError(string[] path) => path switch
-    {
-        ["containers", var name, "json"] => EngineApiException.NotFound($"No such container: {name}"),
-        ["images", _, .., "json"] => EngineApiException.NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
-        ["plugins", _, .., "json"] => EngineApiException.NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
-        ["networks", var name] => EngineApiException.NotFound("network", name),
-        ["volumes", var name] => EngineApiException.NotFound("volume", name),
-        _ => EngineApiException.Unavailable(problem),
-    };
+    private EngineApiException FindError(string[] path) =>
+        path switch
+        {
+            ["containers", var name, "json"] => EngineApiException.NotFound($"No such container: {name}"),
+            ["images", _, .., "json"] => EngineApiException.NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
+            ["plugins", _, .., "json"] => EngineApiException.NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
+            ["networks", var name] => EngineApiException.NotFound("network", name),
+            ["volumes", var name] => EngineApiException.NotFound("volume", name),
+            _ => EngineApiException.Unavailable(problem),
+        };
 
     private static string AddTag(string image) =>
         image[(image.LastIndexOf('/') + 1)..].Contains(':', StringComparison.Ordinal) ? image : image + ":latest";

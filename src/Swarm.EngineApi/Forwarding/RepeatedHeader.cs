@@ -27,7 +27,7 @@ internal sealed class RepeatedHeader(string name) : Encoding
 
     public static Encoding Select(string name, HttpRequestMessage request) =>
         request.Headers.NonValidated.TryGetValues(name, out HeaderStringValues values)
-            && values.Any(static v => v.Contains(Separator, StringComparison.Ordinal))
+        && values.Any(static v => v.Contains(Separator, StringComparison.Ordinal))
             ? new RepeatedHeader(name)
             : UTF8;
 

@@ -29,12 +29,15 @@ internal static class UpgradeForwarder
     /// <exception cref="EngineApiException">The engine cannot be reached, or the web server does not support this.</exception>
     public static async Task ForwardAsync(HttpContext http, EngineLink link, string prefix, CancellationToken stop)
     {
-        if (http.Features.Get<ClientConnection>() is not { } client
-            || http.Features.Get<IConnectionTransportFeature>() is not { } transport)
+        if (
+            http.Features.Get<ClientConnection>() is not { } client
+            || http.Features.Get<IConnectionTransportFeature>() is not { } transport
+        )
         {
             throw new EngineApiException(
                 StatusCodes.Status501NotImplemented,
-                "this web server cannot forward exec, attach and builds. Use Kestrel with its socket transport and HTTP/1.1.");
+                "this web server cannot forward exec, attach and builds. Use Kestrel with its socket transport and HTTP/1.1."
+            );
         }
 
         client.StayOpen();
@@ -49,8 +52,7 @@ internal static class UpgradeForwarder
         }
         catch (Exception e) when (EngineLink.IsConnectionError(e))
         {
-            throw e.GetBaseException() is BadHttpRequestException bad
-                ? EngineApiException.BadRequest(bad.Message) : link.CreateError(e);
+            throw e.GetBaseException() is BadHttpRequestException bad ? EngineApiException.BadRequest(bad.Message) : link.CreateError(e);
         }
 
         using (response)
@@ -128,8 +130,7 @@ internal static class UpgradeForwarder
                 }
 
                 input.AdvanceTo(read.Buffer.End);
-            }
-            while (!read.IsCompleted);
+            } while (!read.IsCompleted);
             await EndAsync(connection);
         }
         catch (ConnectionResetException)

@@ -25,17 +25,21 @@ internal static class ApiServerServices
             return;
         }
 
-        services.AddOptions<DockerEngineApiOptions>()
+        services
+            .AddOptions<DockerEngineApiOptions>()
             .Validate(static o => o.MaxBodyBytes > 0, "DockerEngineApiOptions.MaxBodyBytes must be at least 1")
             .ValidateOnStart();
         services.Configure<RouteOptions>(static o => o.SetParameterPolicy<ApiVersionConstraint>(ApiVersionConstraint.Name));
-        services.AddOptions<SocketTransportOptions>().Configure<IOptions<DockerEngineApiOptions>>(static (transport, options) =>
-        {
-            Func<EndPoint, Socket> bind = transport.CreateBoundListenSocket;
-            transport.CreateBoundListenSocket = endPoint => endPoint is UnixDomainSocketEndPoint path
-                ? GuardedSocket.Bind(path, options.Value.SocketGroup)
-                : bind(endPoint);
-        });
+        services
+            .AddOptions<SocketTransportOptions>()
+            .Configure<IOptions<DockerEngineApiOptions>>(
+                static (transport, options) =>
+                {
+                    Func<EndPoint, Socket> bind = transport.CreateBoundListenSocket;
+                    transport.CreateBoundListenSocket = endPoint =>
+                        endPoint is UnixDomainSocketEndPoint path ? GuardedSocket.Bind(path, options.Value.SocketGroup) : bind(endPoint);
+                }
+            );
         services.TryAddSingleton(TimeProvider.System);
         services.AddHttpForwarder();
 
@@ -102,7 +106,8 @@ internal static class GuardedSocket
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"this machine has no group '{group}'. Create it, or set another --docker-api-group "
-                    + "(in C#: DockerEngineApiOptions.SocketGroup).");
+                    + "(in C#: DockerEngineApiOptions.SocketGroup)."
+            );
         }
 
         try
@@ -115,7 +120,8 @@ internal static class GuardedSocket
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{e.Message.TrimEnd('.')}. Run this program as root, or set a group to which this user belongs.",
-                e);
+                e
+            );
         }
     }
 }

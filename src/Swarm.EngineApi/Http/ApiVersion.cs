@@ -38,12 +38,12 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
     {
         ApiVersion version = requested is null ? Newest : Parse(requested);
         return version < Oldest
-            ? throw EngineApiException.BadRequest(
-                $"client version {requested} is too old. Minimum supported API version is {Oldest}, please upgrade your client to a newer version")
-            : version > Newest
                 ? throw EngineApiException.BadRequest(
-                    $"client version {requested} is too new. Maximum supported API version is {Newest}")
-                : version;
+                    $"client version {requested} is too old. Minimum supported API version is {Oldest}, please upgrade your client to a newer version"
+                )
+            : version > Newest
+                ? throw EngineApiException.BadRequest($"client version {requested} is too new. Maximum supported API version is {Newest}")
+            : version;
     }
 
     public int CompareTo(ApiVersion other) => (Major, Minor).CompareTo((other.Major, other.Minor));
@@ -51,7 +51,8 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
     public override string ToString() => $"{Major}.{Minor}";
 
     // A number without an end is newer than each version.
-    private static int ParseNumber(string digits) => digits.Length == 0 ? 0
+    private static int ParseNumber(string digits) =>
+        digits.Length == 0 ? 0
         : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
         : int.MaxValue;
 }
@@ -63,6 +64,10 @@ internal sealed class ApiVersionConstraint : IRouteConstraint
     public const string Name = "dockerversion";
 
     public bool Match(
-        HttpContext? httpContext, IRouter? route, string routeKey, RouteValueDictionary values, RouteDirection routeDirection) =>
-        values[routeKey] is string { Length: > 0 } text && text.All(static c => char.IsAsciiDigit(c) || c == '.');
+        HttpContext? httpContext,
+        IRouter? route,
+        string routeKey,
+        RouteValueDictionary values,
+        RouteDirection routeDirection
+    ) => values[routeKey] is string { Length: > 0 } text && text.All(static c => char.IsAsciiDigit(c) || c == '.');
 }

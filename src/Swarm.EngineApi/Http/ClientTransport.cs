@@ -9,7 +9,8 @@ namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>The socket transport of the web server. It adds a <see cref="ClientConnection"/> to each connection.</summary>
 internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, ILoggerFactory loggers)
-    : IConnectionListenerFactory, IConnectionListenerFactorySelector
+    : IConnectionListenerFactory,
+        IConnectionListenerFactorySelector
 {
     private readonly SocketTransportFactory _sockets = new(options, loggers);
 
@@ -51,9 +52,7 @@ internal sealed class ClientConnection
     private readonly CancellationTokenSource _closed = new();
     private volatile bool _staysOpen;
 
-    private ClientConnection()
-    {
-    }
+    private ClientConnection() { }
 
     /// <summary>Adds this feature to a new connection, before the web server uses the connection.</summary>
     public static void Add(ConnectionContext connection)

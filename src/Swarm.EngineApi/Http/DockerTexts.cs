@@ -11,45 +11,59 @@ namespace Swarm.EngineApi.Http;
 /// </summary>
 internal static class DockerTexts
 {
-    private static readonly FrozenDictionary<string, (StatusCode Code, string Text)> Rules =
-        new Dictionary<string, (StatusCode Code, string Text)>(StringComparer.Ordinal)
-        {
-            ["cluster-external-to-external"] =
-                (StatusCode.InvalidArgument, "rotating from one external CA to a different external CA is not supported"),
-            ["cluster-rename"] = (StatusCode.InvalidArgument, "modification of cluster name is not allowed"),
-            ["job-update"] = (StatusCode.InvalidArgument, "Jobs may not have an update config"),
-            ["network-ingress-in-use"] =
-                (StatusCode.FailedPrecondition, "ingress network cannot be removed because service {0} depends on it"),
-            ["node-demote-quorum"] =
-                (StatusCode.FailedPrecondition, "can't remove member from the raft: this would result in a loss of quorum"),
-            ["port-ingress-network"] =
-                (StatusCode.FailedPrecondition, "service needs ingress network, but no ingress network is present"),
-        }.ToFrozenDictionary(StringComparer.Ordinal);
+    private static readonly FrozenDictionary<string, (StatusCode Code, string Text)> Rules = new Dictionary<
+        string,
+        (StatusCode Code, string Text)
+    >(StringComparer.Ordinal)
+    {
+        ["cluster-external-to-external"] = (
+            StatusCode.InvalidArgument,
+            "rotating from one external CA to a different external CA is not supported"
+        ),
+        ["cluster-rename"] = (StatusCode.InvalidArgument, "modification of cluster name is not allowed"),
+        ["job-update"] = (StatusCode.InvalidArgument, "Jobs may not have an update config"),
+        ["network-ingress-in-use"] = (StatusCode.FailedPrecondition, "ingress network cannot be removed because service {0} depends on it"),
+        ["node-demote-quorum"] = (
+            StatusCode.FailedPrecondition,
+            "can't remove member from the raft: this would result in a loss of quorum"
+        ),
+        ["port-ingress-network"] = (StatusCode.FailedPrecondition, "service needs ingress network, but no ingress network is present"),
+    }.ToFrozenDictionary(StringComparer.Ordinal);
 
     /// <summary>Finds the response to an error of a manager.</summary>
     /// <returns>The response. Null if the manager has Docker's text.</returns>
-    public static EngineApiException? Find(SwarmException error) => (error.Reason, error.Arguments) switch
-    {
-        ("constraint", [_, string constraint]) => EngineErrors.Create(StatusCode.Unknown, DescribeConstraint(constraint)),
+    public static EngineApiException? Find(SwarmException error) =>
+        (error.Reason, error.Arguments) switch
+        {
+            ("constraint", [_, string constraint]) => EngineErrors.Create(StatusCode.Unknown, DescribeConstraint(constraint)),
 
-        // Go writes small numbers with a small letter: 1e-05.
-        ("cpu-floor", _) => EngineErrors.Create(
-            StatusCode.InvalidArgument, error.Message.Replace("E-", "e-", StringComparison.Ordinal)),
-        ("secret-found", [string names]) when HasSeveral(names) => EngineErrors.Create(
-            StatusCode.InvalidArgument, $"secrets not found: {names}"),
-        ("config-found", [string names]) when HasSeveral(names) => EngineErrors.Create(
-            StatusCode.InvalidArgument, $"configs not found: {names}"),
-        ("secret-reference", [string kind, string missing]) => EngineErrors.Create(
-            StatusCode.InvalidArgument, DescribeReference(kind, missing)),
-        ({ } reason, var arguments) when Rules.TryGetValue(reason, out (StatusCode Code, string Text) rule)
-            && Format(rule.Text, arguments) is { } text => EngineErrors.Create(rule.Code, text),
-        _ => null,
-    };
+            // Go writes small numbers with a small letter: 1e-05.
+            ("cpu-floor", _) => EngineErrors.Create(
+                StatusCode.InvalidArgument,
+                error.Message.Replace("E-", "e-", StringComparison.Ordinal)
+            ),
+            ("secret-found", [string names]) when HasSeveral(names) => EngineErrors.Create(
+                StatusCode.InvalidArgument,
+                $"secrets not found: {names}"
+            ),
+            ("config-found", [string names]) when HasSeveral(names) => EngineErrors.Create(
+                StatusCode.InvalidArgument,
+                $"configs not found: {names}"
+            ),
+            ("secret-reference", [string kind, string missing]) => EngineErrors.Create(
+                StatusCode.InvalidArgument,
+                DescribeReference(kind, missing)
+            ),
+            ({ } reason, var arguments)
+                when Rules.TryGetValue(reason, out (StatusCode Code, string Text) rule) && Format(rule.Text, arguments) is { } text =>
+                EngineErrors.Create(rule.Code, text),
+            _ => null,
+        };
 
     /// <summary>Replaces the commands of <c>swarmctl</c> in an error, because the user has the docker command.</summary>
     /// <returns>The text with the same advice for the docker command.</returns>
-    public static string UseDockerCommands(string text) => text.Replace(
-        "'swarmctl cluster inspect default'", "'docker swarm join-token worker'", StringComparison.Ordinal);
+    public static string UseDockerCommands(string text) =>
+        text.Replace("'swarmctl cluster inspect default'", "'docker swarm join-token worker'", StringComparison.Ordinal);
 
     private static string DescribeConstraint(string constraint)
     {
@@ -66,12 +80,13 @@ internal static class DockerTexts
             : $"key '{key}' is invalid";
     }
 
-    private static string DescribeReference(string kind, string missing) => missing switch
-    {
-        "no target provided" => $"malformed {kind} reference, no target provided",
-        "no file target name provided" => $"malformed file {kind} reference, invalid target file name provided",
-        _ => $"malformed {kind} reference",
-    };
+    private static string DescribeReference(string kind, string missing) =>
+        missing switch
+        {
+            "no target provided" => $"malformed {kind} reference, no target provided",
+            "no file target name provided" => $"malformed file {kind} reference, invalid target file name provided",
+            _ => $"malformed {kind} reference",
+        };
 
     private static bool HasSeveral(string names) => names.Contains(',', StringComparison.Ordinal);
 

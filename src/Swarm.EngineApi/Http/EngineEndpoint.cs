@@ -26,7 +26,9 @@ internal static class EngineEndpoint
         {
             if (SiteCheck.IsFromOtherPage(http))
             {
-                throw EngineApiException.Forbidden("web pages cannot use this API. To open it in a browser, use the IP address of this machine");
+                throw EngineApiException.Forbidden(
+                    "web pages cannot use this API. To open it in a browser, use the IP address of this machine"
+                );
             }
 
             await route(new EngineRequest(http, ApiVersion.Negotiate(version), maxBodyBytes));
@@ -53,7 +55,8 @@ internal static class EngineEndpoint
             await WriteErrorAsync(
                 http,
                 known ?? EngineApiException.ServerError($"internal error: {e.Message}"),
-                isPlainText: version is not null && ApiVersion.Parse(version) < ApiVersion.Oldest);
+                isPlainText: version is not null && ApiVersion.Parse(version) < ApiVersion.Oldest
+            );
         }
     }
 
@@ -92,11 +95,13 @@ internal static class EngineEndpoint
         }
     }
 
-    private static void LogDefect(HttpContext http, Exception error) => EngineApiLog.RequestFailed(
-        http.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger("Swarm.EngineApi"),
-        http.Request.Method,
-        http.Request.Path.Value ?? "",
-        error);
+    private static void LogDefect(HttpContext http, Exception error) =>
+        EngineApiLog.RequestFailed(
+            http.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger("Swarm.EngineApi"),
+            http.Request.Method,
+            http.Request.Path.Value ?? "",
+            error
+        );
 }
 
 /// <summary>The body of an error response.</summary>

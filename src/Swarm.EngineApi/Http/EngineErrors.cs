@@ -16,14 +16,15 @@ internal static class EngineErrors
     /// <summary>Finds the response to an error.</summary>
     /// <param name="error">Any exception of a route.</param>
     /// <returns>The response. Null if the error is a defect in this software.</returns>
-    public static EngineApiException? Find(Exception error) => error switch
-    {
-        EngineApiException known => known,
-        RpcException failed => Convert(RpcErrors.ToSwarmException(failed)),
-        SwarmException rejected => Convert(rejected),
-        BadHttpRequestException bad => new EngineApiException(bad.StatusCode, bad.Message),
-        _ => null,
-    };
+    public static EngineApiException? Find(Exception error) =>
+        error switch
+        {
+            EngineApiException known => known,
+            RpcException failed => Convert(RpcErrors.ToSwarmException(failed)),
+            SwarmException rejected => Convert(rejected),
+            BadHttpRequestException bad => new EngineApiException(bad.StatusCode, bad.Message),
+            _ => null,
+        };
 
     /// <summary>Creates an error in the form of Docker's gRPC errors.</summary>
     /// <param name="code">The code. It also selects the HTTP status.</param>
@@ -32,34 +33,43 @@ internal static class EngineErrors
         new(GetStatus(code), $"rpc error: code = {(code == StatusCode.Cancelled ? "Canceled" : code.ToString())} desc = {text}");
 
     // Most texts of our managers are equal to SwarmKit's texts. These rules have another code or text.
-    private static EngineApiException Convert(SwarmException error) => (error.Reason, error.Arguments) switch
-    {
-        ("name-free", ["network", var name]) => EngineApiException.Conflict($"network with name {name} already exists"),
-        ("name-free", [("secret" or "config") and var kind, var name]) => Create(StatusCode.AlreadyExists, $"{kind} {name} already exists"),
-        ("network-in-use", [_, var kind, var user, _, var network]) => Create(
-            StatusCode.FailedPrecondition, $"network {network} is in use by {kind} {user}"),
-        _ when error.Code == SwarmErrorCode.OutOfSequence || error.Message == LeaderForwarding.NoLeader =>
-            Create(StatusCode.Unknown, error.Message),
-        _ => DockerTexts.Find(error) ?? Create(GetCode(error), error.Message),
-    };
+    private static EngineApiException Convert(SwarmException error) =>
+        (error.Reason, error.Arguments) switch
+        {
+            ("name-free", ["network", var name]) => EngineApiException.Conflict($"network with name {name} already exists"),
+            ("name-free", [("secret" or "config") and var kind, var name]) => Create(
+                StatusCode.AlreadyExists,
+                $"{kind} {name} already exists"
+            ),
+            ("network-in-use", [_, var kind, var user, _, var network]) => Create(
+                StatusCode.FailedPrecondition,
+                $"network {network} is in use by {kind} {user}"
+            ),
+            _ when error.Code == SwarmErrorCode.OutOfSequence || error.Message == LeaderForwarding.NoLeader => Create(
+                StatusCode.Unknown,
+                error.Message
+            ),
+            _ => DockerTexts.Find(error) ?? Create(GetCode(error), error.Message),
+        };
 
     // SwarmKit's managers send no exact code, so their gRPC code is the exact one.
     private static StatusCode GetCode(SwarmException error) =>
         error.InnerException is RpcException failed
-            && failed.Trailers.GetValue(RpcErrors.CodeTrailer) is null
-            && !RpcErrors.IsTransportError(failed)
+        && failed.Trailers.GetValue(RpcErrors.CodeTrailer) is null
+        && !RpcErrors.IsTransportError(failed)
             ? failed.StatusCode
             : RpcErrors.ToStatusCode(error.Code);
 
-    private static int GetStatus(StatusCode code) => code switch
-    {
-        StatusCode.InvalidArgument or StatusCode.FailedPrecondition or StatusCode.OutOfRange => StatusCodes.Status400BadRequest,
-        StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
-        StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
-        StatusCode.NotFound => StatusCodes.Status404NotFound,
-        StatusCode.AlreadyExists => StatusCodes.Status409Conflict,
-        StatusCode.Unimplemented => StatusCodes.Status501NotImplemented,
-        StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
-        _ => StatusCodes.Status500InternalServerError,
-    };
+    private static int GetStatus(StatusCode code) =>
+        code switch
+        {
+            StatusCode.InvalidArgument or StatusCode.FailedPrecondition or StatusCode.OutOfRange => StatusCodes.Status400BadRequest,
+            StatusCode.Unauthenticated => StatusCodes.Status401Unauthorized,
+            StatusCode.PermissionDenied => StatusCodes.Status403Forbidden,
+            StatusCode.NotFound => StatusCodes.Status404NotFound,
+            StatusCode.AlreadyExists => StatusCodes.Status409Conflict,
+            StatusCode.Unimplemented => StatusCodes.Status501NotImplemented,
+            StatusCode.Unavailable => StatusCodes.Status503ServiceUnavailable,
+            _ => StatusCodes.Status500InternalServerError,
+        };
 }

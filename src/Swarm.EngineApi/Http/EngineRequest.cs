@@ -36,8 +36,8 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     /// age, the client gets only the current state. The variable DOCKER_CUSTOM_HEADERS adds the directive to the requests of the
     /// <c>docker</c> command.
     /// </summary>
-    public bool AcceptsEarlierState => HttpMethods.IsGet(http.Request.Method)
-        && http.Request.GetTypedHeaders().CacheControl is { MaxStale: true, MaxStaleLimit: null };
+    public bool AcceptsEarlierState =>
+        HttpMethods.IsGet(http.Request.Method) && http.Request.GetTypedHeaders().CacheControl is { MaxStale: true, MaxStaleLimit: null };
 
     /// <summary>Gets whether the response contains an earlier state, because the managers have no leader.</summary>
     public bool HasEarlierState => http.Response.Headers.Warning.Count > 0;
@@ -57,18 +57,23 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     public bool StrictFlag(string name)
     {
         string text = Query(name);
-        return text.Length > 0 && (GoText.TryParseBool(text, out bool value, out string error)
-            ? value
-            : throw EngineApiException.BadRequest($"invalid value for {name}: {text}: {error}"));
+        return text.Length > 0
+            && (
+                GoText.TryParseBool(text, out bool value, out string error)
+                    ? value
+                    : throw EngineApiException.BadRequest($"invalid value for {name}: {text}: {error}")
+            );
     }
 
     /// <summary>Gets the version of the object that the client read before its update.</summary>
     /// <param name="kind">The kind of the object as in Docker's error text, for example <c>service</c>.</param>
     /// <exception cref="EngineApiException">The query contains no valid version.</exception>
-    public ulong ObjectVersion(string kind) => GoText.TryParseUnsigned(Query("version"), out ulong value, out string error)
-        ? value
-        : throw EngineApiException.BadRequest(
-            kind is "secret" or "config" ? $"invalid {kind} version" : $"invalid {kind} version '{Query("version")}': {error}");
+    public ulong ObjectVersion(string kind) =>
+        GoText.TryParseUnsigned(Query("version"), out ulong value, out string error)
+            ? value
+            : throw EngineApiException.BadRequest(
+                kind is "secret" or "config" ? $"invalid {kind} version" : $"invalid {kind} version '{Query("version")}': {error}"
+            );
 
     /// <summary>Gets the filters of a list request.</summary>
     /// <exception cref="EngineApiException">The filters are not valid, or contain another key.</exception>
@@ -82,8 +87,13 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
         byte[] body = await ReadBodyAsync();
         try
         {
-            return body.Length == 0 ? null : JsonNode.Parse(
-                body, new JsonNodeOptions { PropertyNameCaseInsensitive = true }, new JsonDocumentOptions { AllowDuplicateProperties = false }) as JsonObject;
+            return body.Length == 0
+                ? null
+                : JsonNode.Parse(
+                    body,
+                    new JsonNodeOptions { PropertyNameCaseInsensitive = true },
+                    new JsonDocumentOptions { AllowDuplicateProperties = false }
+                ) as JsonObject;
         }
         catch (JsonException)
         {
@@ -180,7 +190,8 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
         if (!MediaTypeHeaderValue.TryParse(text, out MediaTypeHeaderValue? type))
         {
             throw EngineApiException.BadRequest(
-                text.Length == 0 ? "malformed Content-Type header (): mime: no media type" : $"malformed Content-Type header ({text})");
+                text.Length == 0 ? "malformed Content-Type header (): mime: no media type" : $"malformed Content-Type header ({text})"
+            );
         }
 
         if (!type.MediaType.Equals(EngineJson.ContentType, StringComparison.OrdinalIgnoreCase))
@@ -189,6 +200,6 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
         }
     }
 
-    private EngineApiException TooLarge() => new(
-        StatusCodes.Status413PayloadTooLarge, $"the request body is too large: the maximum is {maxBodyBytes} bytes");
+    private EngineApiException TooLarge() =>
+        new(StatusCodes.Status413PayloadTooLarge, $"the request body is too large: the maximum is {maxBodyBytes} bytes");
 }

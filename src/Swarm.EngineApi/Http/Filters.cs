@@ -75,7 +75,9 @@ internal sealed class Filters
     /// <summary>Creates the query for a request to the engine.</summary>
     public string ToQuery()
     {
-        var keys = _values.Select(static k => KeyValuePair.Create<string, JsonNode?>(k.Key, new JsonArray([.. k.Value.Select(static v => (JsonNode?)v)])));
+        var keys = _values.Select(static k =>
+            KeyValuePair.Create<string, JsonNode?>(k.Key, new JsonArray([.. k.Value.Select(static v => (JsonNode?)v)]))
+        );
         return "?filters=" + Uri.EscapeDataString(new JsonObject(keys).ToJsonString());
     }
 
@@ -113,13 +115,15 @@ internal sealed class Filters
     }
 
     /// <summary>Gets whether labels match all labels of a key.</summary>
-    public bool MatchesLabels(string key, IDictionary<string, string>? labels) => this[key].All(label =>
-    {
-        int end = label.IndexOf('=', StringComparison.Ordinal);
-        return labels is not null
-            && labels.TryGetValue(end < 0 ? label : label[..end], out string? value)
-            && (end < 0 || value == label[(end + 1)..]);
-    });
+    public bool MatchesLabels(string key, IDictionary<string, string>? labels) =>
+        this[key]
+            .All(label =>
+            {
+                int end = label.IndexOf('=', StringComparison.Ordinal);
+                return labels is not null
+                    && labels.TryGetValue(end < 0 ? label : label[..end], out string? value)
+                    && (end < 0 || value == label[(end + 1)..]);
+            });
 
     /// <summary>Gets whether a text starts with one of the values of a key. True if there are no values.</summary>
     public bool MatchesPrefix(string key, string text) =>
@@ -154,10 +158,20 @@ internal sealed class Filters
             values[key.Name] = key.Value.ValueKind switch
             {
                 JsonValueKind.Null => [],
-                JsonValueKind.Object => [.. key.Value.EnumerateObject().Select(static value =>
-                    value.Value.ValueKind is JsonValueKind.True or JsonValueKind.False ? value.Name : throw Reject(""))],
-                JsonValueKind.Array => [.. key.Value.EnumerateArray().Select(static value =>
-                    value.ValueKind == JsonValueKind.String ? value.GetString()! : throw Reject(""))],
+                JsonValueKind.Object =>
+                [
+                    .. key
+                        .Value.EnumerateObject()
+                        .Select(static value =>
+                            value.Value.ValueKind is JsonValueKind.True or JsonValueKind.False ? value.Name : throw Reject("")
+                        ),
+                ],
+                JsonValueKind.Array =>
+                [
+                    .. key
+                        .Value.EnumerateArray()
+                        .Select(static value => value.ValueKind == JsonValueKind.String ? value.GetString()! : throw Reject("")),
+                ],
                 _ => throw Reject(""),
             };
         }

@@ -33,9 +33,11 @@ internal static class LongRequest
     }
 
     /// <summary>Creates a token source that is cancelled when the client disconnects, or when the program stops.</summary>
-    public static CancellationTokenSource CreateStop(HttpContext http) => CancellationTokenSource.CreateLinkedTokenSource(
-        http.RequestAborted,
-        http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None);
+    public static CancellationTokenSource CreateStop(HttpContext http) =>
+        CancellationTokenSource.CreateLinkedTokenSource(
+            http.RequestAborted,
+            http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
+        );
 
     /// <summary>Starts a response without an end. Sends its headers immediately, because clients wait for them.</summary>
     public static async Task StartResponseAsync(HttpContext http, string contentType)

@@ -13,15 +13,21 @@ namespace Swarm.EngineApi.Http;
 /// <c>/services/{id}</c>.
 /// </summary>
 /// <typeparam name="T">Handles the requests. Its constructor names the services that it needs.</typeparam>
-internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(IEndpointRouteBuilder endpoints)
+internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+    IEndpointRouteBuilder endpoints
+)
 {
     private const string Version = "/v{" + EngineEndpoint.VersionPart + ":" + ApiVersionConstraint.Name + "}";
 
-    private readonly IOptions<DockerEngineApiOptions> _options = endpoints.ServiceProvider.GetRequiredService<IOptions<DockerEngineApiOptions>>();
+    private readonly IOptions<DockerEngineApiOptions> _options = endpoints.ServiceProvider.GetRequiredService<
+        IOptions<DockerEngineApiOptions>
+    >();
 
     // The first request creates the handler, because the node must not be created before the host starts.
     private readonly Lazy<T> _handler = new(
-        () => ActivatorUtilities.GetServiceOrCreateInstance<T>(endpoints.ServiceProvider), LazyThreadSafetyMode.PublicationOnly);
+        () => ActivatorUtilities.GetServiceOrCreateInstance<T>(endpoints.ServiceProvider),
+        LazyThreadSafetyMode.PublicationOnly
+    );
 
     public void Get(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Get, pattern, route);
 

@@ -15,7 +15,8 @@ internal sealed class DistributionRoutes(INodeEngine engine, ImageResolver image
     private const string End = "/json";
 
     // The name of an image contains slashes.
-    public static void Map(RouteGroup<DistributionRoutes> routes) => routes.Get("/distribution/{**image}", static (r, request) => r.GetAsync(request));
+    public static void Map(RouteGroup<DistributionRoutes> routes) =>
+        routes.Get("/distribution/{**image}", static (r, request) => r.GetAsync(request));
 
     private async Task GetAsync(EngineRequest request)
     {
@@ -43,13 +44,24 @@ internal sealed class DistributionRoutes(INodeEngine engine, ImageResolver image
     {
         try
         {
-            ImageManifest manifest = await images.InspectAsync(
-                image, RegistryHeader.Decode(RegistryHeader.Read(request)), request.Aborted);
+            ImageManifest manifest = await images.InspectAsync(image, RegistryHeader.Decode(RegistryHeader.Read(request)), request.Aborted);
             return new DockerDistribution
             {
-                Descriptor = new DockerDescriptor { MediaType = manifest.MediaType, Digest = manifest.Digest, Size = manifest.Size },
-                Platforms = [.. manifest.Platforms.Select(static p =>
-                    new DockerImagePlatform { Architecture = p.Architecture, Os = p.Os, Variant = p.Variant })],
+                Descriptor = new DockerDescriptor
+                {
+                    MediaType = manifest.MediaType,
+                    Digest = manifest.Digest,
+                    Size = manifest.Size,
+                },
+                Platforms =
+                [
+                    .. manifest.Platforms.Select(static p => new DockerImagePlatform
+                    {
+                        Architecture = p.Architecture,
+                        Os = p.Os,
+                        Variant = p.Variant,
+                    }),
+                ],
             };
         }
         catch (SwarmException e)

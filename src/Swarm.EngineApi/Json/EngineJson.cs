@@ -219,8 +219,8 @@ internal static class GoJsonErrors
 
         if (error.Message.Contains("could not be converted", StringComparison.Ordinal))
         {
-            return Start + (DescribeValue(error.Path ?? "", text, message)
-                ?? $"the value of {error.Path} has the wrong type, or is out of range");
+            return Start
+                + (DescribeValue(error.Path ?? "", text, message) ?? $"the value of {error.Path} has the wrong type, or is out of range");
         }
 
         // The text of the library ends with positions.
@@ -238,8 +238,9 @@ internal static class GoJsonErrors
         (Type type, string field) = (message.Type, GoTypeNames.Get(message.Type));
         foreach (string name in path.Split('.').Skip(1))
         {
-            JsonPropertyInfo? property = EngineJson.Options.GetTypeInfo(type).Properties.FirstOrDefault(
-                p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+            JsonPropertyInfo? property = EngineJson
+                .Options.GetTypeInfo(type)
+                .Properties.FirstOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
             if (property is null || value.ValueKind != JsonValueKind.Object)
             {
                 return null; // Go does not name the position in a list.
@@ -255,13 +256,14 @@ internal static class GoJsonErrors
     }
 
     // A number is shown only if the field is a number, too: then it is out of range, or has a fraction.
-    private static string? DescribeKind(JsonElement value, Type type) => value.ValueKind switch
-    {
-        JsonValueKind.Number => type.IsPrimitive && type != typeof(bool) ? $"number {value.GetRawText()}" : "number",
-        JsonValueKind.String => "string",
-        JsonValueKind.True or JsonValueKind.False => "bool",
-        JsonValueKind.Object => "object",
-        JsonValueKind.Array when type != typeof(List<string>) => "array",
-        _ => null,
-    };
+    private static string? DescribeKind(JsonElement value, Type type) =>
+        value.ValueKind switch
+        {
+            JsonValueKind.Number => type.IsPrimitive && type != typeof(bool) ? $"number {value.GetRawText()}" : "number",
+            JsonValueKind.String => "string",
+            JsonValueKind.True or JsonValueKind.False => "bool",
+            JsonValueKind.Object => "object",
+            JsonValueKind.Array when type != typeof(List<string>) => "array",
+            _ => null,
+        };
 }

@@ -100,15 +100,16 @@ internal ref struct GoJsonSyntax
         return null;
     }
 
-    private string? ReadSimpleValue(char first) => first switch
-    {
-        '"' => ReadString(),
-        't' => ReadWord("true"),
-        'f' => ReadWord("false"),
-        'n' => ReadWord("null"),
-        '-' or (>= '0' and <= '9') => ReadNumber(),
-        _ => Describe("looking for beginning of value"),
-    };
+    private string? ReadSimpleValue(char first) =>
+        first switch
+        {
+            '"' => ReadString(),
+            't' => ReadWord("true"),
+            'f' => ReadWord("false"),
+            'n' => ReadWord("null"),
+            '-' or (>= '0' and <= '9') => ReadNumber(),
+            _ => Describe("looking for beginning of value"),
+        };
 
     private string? ReadString()
     {
@@ -218,7 +219,9 @@ internal ref struct GoJsonSyntax
             _at++;
         }
 
-        return _at > start ? null : _at == _text.Length ? IncompleteText : Describe(context);
+        return _at > start ? null
+            : _at == _text.Length ? IncompleteText
+            : Describe(context);
     }
 
     private bool Skip(char expected)

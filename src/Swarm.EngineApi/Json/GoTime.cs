@@ -31,9 +31,6 @@ internal static class GoTime
     public static long ToNanoseconds(Duration duration) => (duration.Seconds * NanosecondsPerSecond) + duration.Nanos;
 
     /// <summary>Converts nanoseconds into a duration.</summary>
-    public static Duration FromNanoseconds(long nanoseconds) => new()
-    {
-        Seconds = nanoseconds / NanosecondsPerSecond,
-        Nanos = (int)(nanoseconds % NanosecondsPerSecond),
-    };
+    public static Duration FromNanoseconds(long nanoseconds) =>
+        new() { Seconds = nanoseconds / NanosecondsPerSecond, Nanos = (int)(nanoseconds % NanosecondsPerSecond) };
 }

@@ -53,7 +53,8 @@ internal static class JsonFields
     public static string GetText(this JsonNode? value, string name) => value.Get(name).AsText();
 
     /// <summary>Gets a whole number. 0 if there is none.</summary>
-    public static long GetNumber(this JsonNode? value, string name) => value.Get(name) is not JsonValue field ? 0
+    public static long GetNumber(this JsonNode? value, string name) =>
+        value.Get(name) is not JsonValue field ? 0
         : field.TryGetValue(out long number) ? number
         : field.TryGetValue(out int small) ? small
         : 0;

@@ -27,19 +27,21 @@ internal sealed class OmitEmptyAttribute : Attribute
         }
     }
 
-    private static bool IsDefinedOn(ICustomAttributeProvider? member) => member?.IsDefined(typeof(OmitEmptyAttribute), inherit: false) == true;
+    private static bool IsDefinedOn(ICustomAttributeProvider? member) =>
+        member?.IsDefined(typeof(OmitEmptyAttribute), inherit: false) == true;
 
-    private static bool HasContent(object? value) => value switch
-    {
-        null => false,
-        string text => text.Length > 0,
-        ICollection items => items.Count > 0,
-        bool flag => flag,
-        int number => number != 0,
-        uint number => number != 0,
-        long number => number != 0,
-        ulong number => number != 0,
-        float number => number != 0,
-        _ => true,
-    };
+    private static bool HasContent(object? value) =>
+        value switch
+        {
+            null => false,
+            string text => text.Length > 0,
+            ICollection items => items.Count > 0,
+            bool flag => flag,
+            int number => number != 0,
+            uint number => number != 0,
+            long number => number != 0,
+            ulong number => number != 0,
+            float number => number != 0,
+            _ => true,
+        };
 }

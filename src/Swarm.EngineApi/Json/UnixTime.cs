@@ -54,12 +54,13 @@ internal static class UnixTime
     public static DateTimeOffset ParseUntil(string text, TimeProvider time) =>
         GoDuration.TryParse(text, out TimeSpan age) ? time.GetUtcNow() - age
         : text.Contains('-', StringComparison.Ordinal)
-            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out DateTimeOffset date) ? date
+        && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out DateTimeOffset date)
+            ? date
         : ToTimestamp(Parse(text) ?? 0).ToDateTimeOffset();
 
     /// <summary>Formats a time for a query to the Docker Engine.</summary>
-    public static string Format(long time) => string.Create(
-        CultureInfo.InvariantCulture, $"{time / NanosecondsPerSecond}.{time % NanosecondsPerSecond:D9}");
+    public static string Format(long time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time / NanosecondsPerSecond}.{time % NanosecondsPerSecond:D9}");
 
     public static long GetNow(TimeProvider time) => (time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * NanosecondsPerTick;
 

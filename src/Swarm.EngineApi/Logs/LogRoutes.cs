@@ -54,8 +54,9 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         var contexts = new LogContexts(() => manager.Writer.Committed, selector);
         using CancellationTokenSource stop = LongRequest.CreateStop(http);
         var message = new SubscribeLogsRequest { Selector = selector, Options = query.Options };
-        using AsyncServerStreamingCall<SubscribeLogsMessage> call =
-            new Api.Logs.LogsClient(cluster.GetClient(request).Invoker).SubscribeLogs(message, cancellationToken: stop.Token);
+        using AsyncServerStreamingCall<SubscribeLogsMessage> call = new Api.Logs.LogsClient(
+            cluster.GetClient(request).Invoker
+        ).SubscribeLogs(message, cancellationToken: stop.Token);
         bool hasMultiplexedType = !isTerminal && request.Version >= FirstWithMultiplexedType;
         await LongRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
 
@@ -170,11 +171,19 @@ internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selec
 
         IStoreReader state = getState();
         ClusterTask[] tasks =
-            [.. selector.ServiceIds.SelectMany(state.TasksByService), .. selector.TaskIds.Select(state.Get<ClusterTask>).OfType<ClusterTask>()];
+        [
+            .. selector.ServiceIds.SelectMany(state.TasksByService),
+            .. selector.TaskIds.Select(state.Get<ClusterTask>).OfType<ClusterTask>(),
+        ];
         ClusterTask? task = Array.Find(tasks, t => t.NodeId == nodeId) ?? tasks.FirstOrDefault();
         return task is null
             ? _last ?? new LogContext()
-            : new LogContext { TaskId = task.Id, ServiceId = task.ServiceId, NodeId = nodeId.Length > 0 ? nodeId : task.NodeId };
+            : new LogContext
+            {
+                TaskId = task.Id,
+                ServiceId = task.ServiceId,
+                NodeId = nodeId.Length > 0 ? nodeId : task.NodeId,
+            };
     }
 }
 

@@ -27,9 +27,12 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
     public static bool TryParse(string text, out AddressBlock block)
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
-        if (slash > 0 && TryParseAddress(text[..slash], out IPAddress? address)
+        if (
+            slash > 0
+            && TryParseAddress(text[..slash], out IPAddress? address)
             && int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int length)
-            && length <= address.GetAddressBytes().Length * BitsPerByte)
+            && length <= address.GetAddressBytes().Length * BitsPerByte
+        )
         {
             block = new AddressBlock(address, length);
             return true;

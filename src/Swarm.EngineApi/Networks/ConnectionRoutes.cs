@@ -63,17 +63,28 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
     private async Task ConnectAsync(EngineRequest request)
     {
         string? name = await FindAsync(request, request.Path("id"), isNew: true);
-        if (name is not null && (await request.TryReadObjectAsync())?["Container"] is JsonValue value && value.TryGetValue(out string? container))
+        if (
+            name is not null
+            && (await request.TryReadObjectAsync())?["Container"] is JsonValue value
+            && value.TryGetValue(out string? container)
+        )
         {
             // If a container that does not run is already in the network, an engine ignores the new aliases and addresses. For networks of the
             // cluster, Docker replaces the old ones.
             using JsonDocument? found = await engine.GetAsync($"/containers/{Uri.EscapeDataString(container)}/json", request.Aborted);
-            if (found is not null && JsonObject.Create(found.RootElement) is { } state && (bool?)state["State"]?["Running"] == false
-                && state["NetworkSettings"]?["Networks"]?[name] is not null)
+            if (
+                found is not null
+                && JsonObject.Create(found.RootElement) is { } state
+                && (bool?)state["State"]?["Running"] == false
+                && state["NetworkSettings"]?["Networks"]?[name] is not null
+            )
             {
                 string parameters = new JsonObject { ["Container"] = container }.ToJsonString();
                 using JsonDocument? disconnected = await engine.PostAsync(
-                    $"/networks/{Uri.EscapeDataString(name)}/disconnect", parameters, request.Aborted);
+                    $"/networks/{Uri.EscapeDataString(name)}/disconnect",
+                    parameters,
+                    request.Aborted
+                );
             }
         }
 
@@ -88,7 +99,8 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
         if (name is not null)
         {
             string path = request.Http.Request.Path.Value!;
-            request.Http.Request.Path = $"{path[..path.IndexOf("/networks/", StringComparison.Ordinal)]}/networks/{name}{path[path.LastIndexOf('/')..]}";
+            request.Http.Request.Path =
+                $"{path[..path.IndexOf("/networks/", StringComparison.Ordinal)]}/networks/{name}{path[path.LastIndexOf('/')..]}";
         }
 
         return engine.ForwardAsync(request);
@@ -97,18 +109,24 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
     // Finds the name of the engine's network through which containers join a network of the cluster. Returns null for all other networks.
     private async Task<string?> FindAsync(EngineRequest request, string reference, bool isNew)
     {
-        if (reference is "" or "default" or "none" or NetworkObjects.Host or NetworkObjects.Bridge || reference.Contains(':', StringComparison.Ordinal))
+        if (
+            reference is "" or "default" or "none" or NetworkObjects.Host or NetworkObjects.Bridge
+            || reference.Contains(':', StringComparison.Ordinal)
+        )
         {
             return null;
         }
 
         Network? network = await cluster.TryReadAsync(request) is { } state
-            ? ClusterObjects.TryFind<Network>(state, "network", reference) : null;
+            ? ClusterObjects.TryFind<Network>(state, "network", reference)
+            : null;
         long start = time.GetTimestamp();
         while (true)
         {
             IReadOnlyList<JsonElement> networks = await engine.ListNetworksAsync("", request.Aborted);
-            if (networks.Any(n => EngineNetworkReader.GetText(n, "Name") == reference && EngineNetworkReader.GetClusterNetworkId(n) is null))
+            if (
+                networks.Any(n => EngineNetworkReader.GetText(n, "Name") == reference && EngineNetworkReader.GetClusterNetworkId(n) is null)
+            )
             {
                 return null;
             }
@@ -121,22 +139,29 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
             if (isNew && network is { Spec.Attachable: false })
             {
                 throw EngineApiException.Forbidden(
-                    $"Could not attach to network {reference}: rpc error: code = PermissionDenied desc = network {reference} not manually attachable");
+                    $"Could not attach to network {reference}: rpc error: code = PermissionDenied desc = network {reference} not manually attachable"
+                );
             }
 
             // A worker knows only the networks of its engine.
-            string? name = networks.Where(n => EngineNetworkReader.GetClusterNetworkId(n) is { } id
-                    && (network is null ? id.StartsWith(reference, StringComparison.Ordinal) : id == network.Id))
+            string? name = networks
+                .Where(n =>
+                    EngineNetworkReader.GetClusterNetworkId(n) is { } id
+                    && (network is null ? id.StartsWith(reference, StringComparison.Ordinal) : id == network.Id)
+                )
                 .Select(static n => EngineNetworkReader.GetText(n, "Name"))
-                .OrderByDescending(n => network is not null && n == ObjectNaming.GetName(network)).FirstOrDefault();
+                .OrderByDescending(n => network is not null && n == ObjectNaming.GetName(network))
+                .FirstOrDefault();
             if (name is not null)
             {
                 return name;
             }
 
             // A worker cannot know whether a network is new or does not exist.
-            bool canAppear = network is { Spec.Attachable: true } ? !network.IsNodeLocal()
-                : isNew && cluster.Node.Status.State == SwarmNodeState.Worker
+            bool canAppear = network is { Spec.Attachable: true }
+                ? !network.IsNodeLocal()
+                : isNew
+                    && cluster.Node.Status.State == SwarmNodeState.Worker
                     && !networks.Any(n => EngineNetworkReader.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
             if (!canAppear || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
             {
@@ -152,12 +177,20 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
     {
         JsonElement[] own = [.. networks.Where(static n => EngineNetworkReader.GetClusterNetworkId(n) is not null)];
         JsonElement[] named = Array.FindAll(own, n => EngineNetworkReader.GetText(n, "Name") == name);
-        return named is not [var first, ..] ? null
-            : own.Where(n => isNew && EngineNetworkReader.GetText(n, "Name") == $"{name}-{EngineNetworkReader.GetText(n, "Driver")}"
-                    && EngineNetworkReader.GetClusterNetworkId(n) != EngineNetworkReader.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
-                .Select(static n => EngineNetworkReader.GetText(n, "Name")).FirstOrDefault(name);
+        return named is not [var first, ..]
+            ? null
+            : own.Where(n =>
+                    isNew
+                    && EngineNetworkReader.GetText(n, "Name") == $"{name}-{EngineNetworkReader.GetText(n, "Driver")}"
+                    && EngineNetworkReader.GetClusterNetworkId(n) != EngineNetworkReader.GetClusterNetworkId(first)
+                    && GetCreation(n) > GetCreation(first)
+                )
+                .Select(static n => EngineNetworkReader.GetText(n, "Name"))
+                .FirstOrDefault(name);
     }
 
     private static DateTimeOffset GetCreation(JsonElement network) =>
-        network.TryGetProperty("Created", out JsonElement created) && created.TryGetDateTimeOffset(out DateTimeOffset value) ? value : default;
+        network.TryGetProperty("Created", out JsonElement created) && created.TryGetDateTimeOffset(out DateTimeOffset value)
+            ? value
+            : default;
 }

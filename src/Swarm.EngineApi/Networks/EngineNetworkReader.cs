@@ -15,7 +15,11 @@ internal static class EngineNetworkReader
 {
     /// <summary>Gets the networks of the engine.</summary>
     /// <returns>The networks. Empty if the engine does not respond.</returns>
-    public static async Task<IReadOnlyList<JsonElement>> ListNetworksAsync(this INodeEngine engine, string query, CancellationToken cancellationToken)
+    public static async Task<IReadOnlyList<JsonElement>> ListNetworksAsync(
+        this INodeEngine engine,
+        string query,
+        CancellationToken cancellationToken
+    )
     {
         using JsonDocument? list = await engine.GetAsync("/networks" + query, cancellationToken);
         return list is { RootElement.ValueKind: JsonValueKind.Array }
@@ -28,14 +32,23 @@ internal static class EngineNetworkReader
     /// The containers by id, as the engine describes them. And the load balancer of the node, as Docker describes it. Null if there are none.
     /// </returns>
     /// <remarks>The engine can have two networks for the network, if the name of the first one was in use.</remarks>
-    public static async Task<JsonElement?> GetContainersAsync(this INodeEngine engine, Network network, Node? node, CancellationToken cancellationToken)
+    public static async Task<JsonElement?> GetContainersAsync(
+        this INodeEngine engine,
+        Network network,
+        Node? node,
+        CancellationToken cancellationToken
+    )
     {
         var all = new JsonObject();
-        foreach (JsonElement joined in (await engine.ListNetworksAsync("", cancellationToken)).Where(n => GetClusterNetworkId(n) == network.Id))
+        foreach (
+            JsonElement joined in (await engine.ListNetworksAsync("", cancellationToken)).Where(n => GetClusterNetworkId(n) == network.Id)
+        )
         {
             using JsonDocument? details = await engine.GetAsync($"/networks/{GetText(joined, "Id")}", cancellationToken);
-            if (details?.RootElement.TryGetProperty("Containers", out JsonElement containers) == true
-                && containers.ValueKind == JsonValueKind.Object)
+            if (
+                details?.RootElement.TryGetProperty("Containers", out JsonElement containers) == true
+                && containers.ValueKind == JsonValueKind.Object
+            )
             {
                 foreach (JsonProperty container in containers.EnumerateObject())
                 {
@@ -49,7 +62,11 @@ internal static class EngineNetworkReader
             string name = ObjectNaming.GetName(network);
             all[network.IsIngress() ? "ingress-sbox" : $"lb-{name}"] = new JsonObject
             {
-                ["Name"] = $"{name}-endpoint", ["EndpointID"] = "", ["MacAddress"] = "", ["IPv4Address"] = address, ["IPv6Address"] = "",
+                ["Name"] = $"{name}-endpoint",
+                ["EndpointID"] = "",
+                ["MacAddress"] = "",
+                ["IPv4Address"] = address,
+                ["IPv6Address"] = "",
             };
         }
 
@@ -83,8 +100,11 @@ internal static class EngineNetworkReader
 
     /// <summary>Gets the id of the network of the cluster that a network of the engine belongs to. Null if there is none.</summary>
     public static string? GetClusterNetworkId(JsonElement network) =>
-        network.TryGetProperty("Labels", out JsonElement labels) && labels.ValueKind == JsonValueKind.Object
-            && labels.TryGetProperty(NetworkObjects.EngineNetworkLabel, out JsonElement id) ? id.GetString() : null;
+        network.TryGetProperty("Labels", out JsonElement labels)
+        && labels.ValueKind == JsonValueKind.Object
+        && labels.TryGetProperty(NetworkObjects.EngineNetworkLabel, out JsonElement id)
+            ? id.GetString()
+            : null;
 
     /// <summary>Gets a text of a network. Empty if it is missing.</summary>
     public static string GetText(JsonElement network, string name) =>

@@ -14,28 +14,29 @@ internal static class NetworkResourceMapping
     public const string Scope = "swarm";
 
     /// <summary>Converts a network.</summary>
-    public static DockerNetworkResource ToDocker(Network network) => new()
-    {
-        Name = network.Spec?.Annotations?.Name ?? "",
-        Id = network.Id,
-        Created = GoTime.FormatStored(network.Meta?.CreatedAt),
-        Scope = Scope,
-        Driver = network.DriverState?.Name ?? "",
-        EnableIpv4 = true,
-        EnableIpv6 = network.Spec?.Ipv6Enabled ?? false,
-        Ipam = new DockerAddressManagement
+    public static DockerNetworkResource ToDocker(Network network) =>
+        new()
         {
-            Driver = network.Ipam?.Driver?.Name ?? "",
-            Options = GetAddressOptions(network),
-            Config = network.Ipam is { } ipam ? [.. ipam.Configs.Select(ToDocker)] : null,
-        },
-        Internal = network.Spec?.Internal ?? false,
-        Attachable = network.Spec?.Attachable ?? false,
-        Ingress = network.IsIngress(),
-        ConfigFrom = new DockerNetworkSource { Network = network.Spec?.Network ?? "" },
-        Options = ObjectMapping.ToMap(network.DriverState?.Options),
-        Labels = ObjectMapping.ToMap(network.Spec?.Annotations?.Labels),
-    };
+            Name = network.Spec?.Annotations?.Name ?? "",
+            Id = network.Id,
+            Created = GoTime.FormatStored(network.Meta?.CreatedAt),
+            Scope = Scope,
+            Driver = network.DriverState?.Name ?? "",
+            EnableIpv4 = true,
+            EnableIpv6 = network.Spec?.Ipv6Enabled ?? false,
+            Ipam = new DockerAddressManagement
+            {
+                Driver = network.Ipam?.Driver?.Name ?? "",
+                Options = GetAddressOptions(network),
+                Config = network.Ipam is { } ipam ? [.. ipam.Configs.Select(ToDocker)] : null,
+            },
+            Internal = network.Spec?.Internal ?? false,
+            Attachable = network.Spec?.Attachable ?? false,
+            Ingress = network.IsIngress(),
+            ConfigFrom = new DockerNetworkSource { Network = network.Spec?.Network ?? "" },
+            Options = ObjectMapping.ToMap(network.DriverState?.Options),
+            Labels = ObjectMapping.ToMap(network.Spec?.Annotations?.Labels),
+        };
 
     public static NetworkSpec ToSpec(DockerNetworkRequest request)
     {
@@ -77,19 +78,21 @@ internal static class NetworkResourceMapping
         return options;
     }
 
-    private static DockerAddressRange ToDocker(IPAMConfig config) => new()
-    {
-        Subnet = config.Subnet,
-        IpRange = config.Range,
-        Gateway = config.Gateway,
-        AuxiliaryAddresses = ObjectMapping.ToMap(config.Reserved),
-    };
+    private static DockerAddressRange ToDocker(IPAMConfig config) =>
+        new()
+        {
+            Subnet = config.Subnet,
+            IpRange = config.Range,
+            Gateway = config.Gateway,
+            AuxiliaryAddresses = ObjectMapping.ToMap(config.Reserved),
+        };
 
-    private static IPAMConfig ToConfig(DockerAddressRange range) => new()
-    {
-        Subnet = range.Subnet,
-        Range = range.IpRange,
-        Gateway = range.Gateway,
-        Reserved = { range.AuxiliaryAddresses ?? [] },
-    };
+    private static IPAMConfig ToConfig(DockerAddressRange range) =>
+        new()
+        {
+            Subnet = range.Subnet,
+            Range = range.IpRange,
+            Gateway = range.Gateway,
+            Reserved = { range.AuxiliaryAddresses ?? [] },
+        };
 }

@@ -104,8 +104,12 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             throw EngineApiException.Forbidden($"operation is not permitted on predefined {sent.Name} network ");
         }
 
-        if (await cluster.TryReadAsync(request) is { } state
-            && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await engine.HasNetworkAsync(sent.Name, request.Aborted))))
+        if (
+            await cluster.TryReadAsync(request) is { } state
+            && (
+                state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await engine.HasNetworkAsync(sent.Name, request.Aborted))
+            )
+        )
         {
             throw EngineApiException.Conflict($"network with name {sent.Name} already exists");
         }
@@ -123,7 +127,9 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
 
         AddressRangeRules.Check(sent.Ipam, sent.EnableIpv6 ?? false);
         CreateNetworkResponse created = await cluster.Control.CreateNetworkAsync(
-            new CreateNetworkRequest { Spec = NetworkResourceMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
+            new CreateNetworkRequest { Spec = NetworkResourceMapping.ToSpec(sent) },
+            cancellationToken: request.Aborted
+        );
         await request.WriteAsync(new DockerNetworkCreated { Id = created.Network.Id }, StatusCodes.Status201Created);
     }
 
@@ -146,15 +152,25 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         StoreView? state = await cluster.TryReadAsync(request);
         List<string> removed = [];
         DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], time);
-        foreach (Network network in ClusterObjects.InOrder(state?.All<Network>() ?? []).Where(n =>
-            !IsPredefined(n) && !n.IsIngress() && NetworkUsers.FindUser(state!, n.Id) is null
-            && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
-            && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
-            && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)))
+        foreach (
+            Network network in ClusterObjects
+                .InOrder(state?.All<Network>() ?? [])
+                .Where(n =>
+                    !IsPredefined(n)
+                    && !n.IsIngress()
+                    && NetworkUsers.FindUser(state!, n.Id) is null
+                    && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
+                    && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
+                    && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)
+                )
+        )
         {
             try
             {
-                await cluster.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = network.Id }, cancellationToken: request.Aborted);
+                await cluster.Control.RemoveNetworkAsync(
+                    new RemoveNetworkRequest { NetworkId = network.Id },
+                    cancellationToken: request.Aborted
+                );
                 removed.Add(ObjectNaming.GetName(network));
             }
             catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound)
@@ -174,7 +190,11 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             return;
         }
 
-        if (pruned is not null && pruned.RootElement.TryGetProperty("NetworksDeleted", out JsonElement names) && names.ValueKind == JsonValueKind.Array)
+        if (
+            pruned is not null
+            && pruned.RootElement.TryGetProperty("NetworksDeleted", out JsonElement names)
+            && names.ValueKind == JsonValueKind.Array
+        )
         {
             removed.AddRange(names.EnumerateArray().Select(static n => n.GetString() ?? ""));
         }
@@ -192,9 +212,11 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             return (current, ClusterObjects.Find<Network>(current, Kind, reference));
         }
 
-        if (scope.Length > 0
+        if (
+            scope.Length > 0
             || await cluster.TryReadAsync(request) is not { } state
-            || ClusterObjects.TryFind<Network>(state, Kind, reference) is not { } network)
+            || ClusterObjects.TryFind<Network>(state, Kind, reference) is not { } network
+        )
         {
             return null;
         }
@@ -319,10 +341,11 @@ internal static class NetworkMembers
 {
     /// <summary>Finds the nodes with tasks in a network.</summary>
     public static List<DockerNetworkPeer> GetPeers(IStoreReader state, string networkId) =>
-    [
-        .. ClusterObjects.InOrder(state.All<Node>().Where(n => n.Attachments.Any(a => a.Network?.Id == networkId)))
-            .Select(static n => new DockerNetworkPeer { Name = ObjectNaming.GetName(n), Ip = DataPath.GetAddress(n) }),
-    ];
+        [
+            .. ClusterObjects
+                .InOrder(state.All<Node>().Where(n => n.Attachments.Any(a => a.Network?.Id == networkId)))
+                .Select(static n => new DockerNetworkPeer { Name = ObjectNaming.GetName(n), Ip = DataPath.GetAddress(n) }),
+        ];
 
     /// <summary>Finds the services in a network, with their running tasks.</summary>
     public static SortedDictionary<string, DockerNetworkService> GetServices(IStoreReader state, Network network)
@@ -346,9 +369,10 @@ internal static class NetworkMembers
         return services;
     }
 
-    private static IEnumerable<string> GetPorts(Service service) => (service.Endpoint?.Ports ?? [])
-        .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress)
-        .Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
+    private static IEnumerable<string> GetPorts(Service service) =>
+        (service.Endpoint?.Ports ?? [])
+            .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress)
+            .Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
 
     private static IEnumerable<DockerNetworkTask> GetTasks(IStoreReader state, string serviceId, string networkId)
     {

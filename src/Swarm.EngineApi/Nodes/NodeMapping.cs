@@ -16,33 +16,35 @@ namespace Swarm.EngineApi.Nodes;
 internal static partial class NodeMapping
 {
     /// <summary>Converts a node.</summary>
-    public static DockerNode ToDocker(Node node) => new DockerNode
-    {
-        Spec = new DockerNodeSpec
+    public static DockerNode ToDocker(Node node) =>
+        new DockerNode
         {
-            Name = node.Spec?.Annotations?.Name ?? "",
-            Labels = ObjectMapping.CopyMap(node.Spec?.Annotations?.Labels),
-            Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
-            Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
-        },
-        Description = ToDocker(node.Description ?? new NodeDescription()),
-        Status = ToDocker(node.Status ?? new NodeStatus()),
-        ManagerStatus = ToDocker(node.ManagerStatus),
-    }.WithIdAndTimes(node);
+            Spec = new DockerNodeSpec
+            {
+                Name = node.Spec?.Annotations?.Name ?? "",
+                Labels = ObjectMapping.CopyMap(node.Spec?.Annotations?.Labels),
+                Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
+                Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
+            },
+            Description = ToDocker(node.Description ?? new NodeDescription()),
+            Status = ToDocker(node.Status ?? new NodeStatus()),
+            ManagerStatus = ToDocker(node.ManagerStatus),
+        }.WithIdAndTimes(node);
 
     /// <summary>Converts the spec of a node.</summary>
     /// <returns>The spec without the membership, because Docker's API does not have it.</returns>
     /// <exception cref="EngineApiException">The role or the availability is missing, or not valid.</exception>
-    public static NodeSpec ToSpec(DockerNodeSpec spec) => new()
-    {
-        Annotations = ObjectMapping.ToAnnotations(spec.Name, spec.Labels),
-        DesiredRole = EnumText.TryRead(spec.Role, out NodeRole role)
-            ? role
-            : throw EngineApiException.BadRequest($"invalid Role: \"{spec.Role}\""),
-        Availability = EnumText.TryRead(spec.Availability, out NodeSpec.Types.Availability availability)
-            ? availability
-            : throw EngineApiException.BadRequest($"invalid Availability: \"{spec.Availability}\""),
-    };
+    public static NodeSpec ToSpec(DockerNodeSpec spec) =>
+        new()
+        {
+            Annotations = ObjectMapping.ToAnnotations(spec.Name, spec.Labels),
+            DesiredRole = EnumText.TryRead(spec.Role, out NodeRole role)
+                ? role
+                : throw EngineApiException.BadRequest($"invalid Role: \"{spec.Role}\""),
+            Availability = EnumText.TryRead(spec.Availability, out NodeSpec.Types.Availability availability)
+                ? availability
+                : throw EngineApiException.BadRequest($"invalid Availability: \"{spec.Availability}\""),
+        };
 
     private static partial DockerNodeDescription ToDocker(NodeDescription stored);
 
@@ -52,14 +54,15 @@ internal static partial class NodeMapping
 
     private static DockerResources ToDocker(Resources stored) => ResourceMapping.ToDocker(stored);
 
-    private static DockerEngineDescription ToDocker(EngineDescription stored) => new()
-    {
-        EngineVersion = stored.EngineVersion,
-        Labels = ObjectMapping.GetUserLabels(stored.Labels),
+    private static DockerEngineDescription ToDocker(EngineDescription stored) =>
+        new()
+        {
+            EngineVersion = stored.EngineVersion,
+            Labels = ObjectMapping.GetUserLabels(stored.Labels),
 
-        // Docker has no plugins for runtimes.
-        Plugins = [.. stored.Plugins.Where(static p => p.Type != RuntimeNames.PluginType).Select(ToDocker)],
-    };
+            // Docker has no plugins for runtimes.
+            Plugins = [.. stored.Plugins.Where(static p => p.Type != RuntimeNames.PluginType).Select(ToDocker)],
+        };
 
     private static partial DockerPluginDescription ToDocker(PluginDescription stored);
 

@@ -46,13 +46,16 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
 
         List<DockerNode> nodes =
         [
-            .. ClusterObjects.InOrder(stored)
-                .Where(n => filters.MatchesPrefix("id", n.Id)
+            .. ClusterObjects
+                .InOrder(stored)
+                .Where(n =>
+                    filters.MatchesPrefix("id", n.Id)
                     && filters.MatchesPrefix("name", ObjectNaming.GetName(n))
                     && filters.MatchesLabels("label", n.Description?.Engine?.Labels)
                     && filters.MatchesLabels("node.label", n.Spec?.Annotations?.Labels)
                     && (roles.Count == 0 || roles.Contains(n.Role))
-                    && (memberships.Count == 0 || memberships.Contains(n.Spec?.Membership ?? Membership.Pending)))
+                    && (memberships.Count == 0 || memberships.Contains(n.Spec?.Membership ?? Membership.Pending))
+                )
                 .Select(addStatus)
                 .Select(NodeMapping.ToDocker),
         ];
@@ -73,7 +76,14 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
         else
         {
             await cluster.Control.UpdateNodeAsync(
-                new UpdateNodeRequest { NodeId = node.Id, NodeVersion = version, Spec = spec }, cancellationToken: request.Aborted);
+                new UpdateNodeRequest
+                {
+                    NodeId = node.Id,
+                    NodeVersion = version,
+                    Spec = spec,
+                },
+                cancellationToken: request.Aborted
+            );
         }
 
         await request.WriteEmptyAsync();
@@ -86,15 +96,21 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
             throw EngineErrors.Create(StatusCode.Unknown, "update out of sequence");
         }
 
-        (stored.Annotations, stored.DesiredRole, stored.Membership, stored.Availability) =
-            (next.Annotations, next.DesiredRole, next.Membership, next.Availability);
+        (stored.Annotations, stored.DesiredRole, stored.Membership, stored.Availability) = (
+            next.Annotations,
+            next.DesiredRole,
+            next.Membership,
+            next.Availability
+        );
     }
 
     private async Task RemoveAsync(EngineRequest request)
     {
         Node node = await cluster.FindAsync<Node>(request, Kind);
         await cluster.Control.RemoveNodeAsync(
-            new RemoveNodeRequest { NodeId = node.Id, Force = request.Flag("force") }, cancellationToken: request.Aborted);
+            new RemoveNodeRequest { NodeId = node.Id, Force = request.Flag("force") },
+            cancellationToken: request.Aborted
+        );
         await request.WriteEmptyAsync();
     }
 }

@@ -11,43 +11,45 @@ internal static class NodeStates
 
     public const string Worker =
         "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. "
-            + "Please run this command on a manager node or promote the current node to a manager.";
+        + "Please run this command on a manager node or promote the current node to a manager.";
 
-    public const string Starting =
-        "This node is not a swarm manager. Manager is being prepared or has trouble connecting to the cluster.";
+    public const string Starting = "This node is not a swarm manager. Manager is being prepared or has trouble connecting to the cluster.";
 
     public const string Locked =
         "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker swarm unlock\" to unlock it.";
 
     /// <summary>Gets the state for <c>LocalNodeState</c>: inactive, pending, active, locked or error.</summary>
-    public static string GetLocalState(SwarmNodeStatus status) => status.State switch
-    {
-        SwarmNodeState.NoCluster => "inactive",
-        SwarmNodeState.Creating or SwarmNodeState.Joining or SwarmNodeState.Leaving => "pending",
-        SwarmNodeState.Worker or SwarmNodeState.Manager => "active",
-        SwarmNodeState.Locked => "locked",
-        _ => "error",
-    };
+    public static string GetLocalState(SwarmNodeStatus status) =>
+        status.State switch
+        {
+            SwarmNodeState.NoCluster => "inactive",
+            SwarmNodeState.Creating or SwarmNodeState.Joining or SwarmNodeState.Leaving => "pending",
+            SwarmNodeState.Worker or SwarmNodeState.Manager => "active",
+            SwarmNodeState.Locked => "locked",
+            _ => "error",
+        };
 
     /// <summary>Gets the state with the role of an active node, for example <c>active/manager</c>.</summary>
-    public static string GetStateAndRole(SwarmNodeStatus status) => status.State switch
-    {
-        SwarmNodeState.Worker => "active/worker",
-        SwarmNodeState.Manager => "active/manager",
-        _ => GetLocalState(status),
-    };
+    public static string GetStateAndRole(SwarmNodeStatus status) =>
+        status.State switch
+        {
+            SwarmNodeState.Worker => "active/worker",
+            SwarmNodeState.Manager => "active/manager",
+            _ => GetLocalState(status),
+        };
 
     /// <summary>Finds the reason why this node cannot read and change the cluster.</summary>
     /// <returns>The text for the client. Null if the node can do it.</returns>
-    public static string? FindProblem(SwarmNodeStatus status) => status.State switch
-    {
-        SwarmNodeState.Manager => status.HasManager ? null : Starting,
-        SwarmNodeState.Worker => Worker,
-        SwarmNodeState.Creating or SwarmNodeState.Joining => Starting,
-        SwarmNodeState.Locked => Locked,
-        SwarmNodeState.Removed =>
-            "This node was removed from its swarm. Use \"docker swarm leave --force\", then \"docker swarm join\" to connect it again.",
-        SwarmNodeState.Failed => $"This node belongs to a swarm, but it cannot start: {status.StateReason}",
-        _ => NoSwarm,
-    };
+    public static string? FindProblem(SwarmNodeStatus status) =>
+        status.State switch
+        {
+            SwarmNodeState.Manager => status.HasManager ? null : Starting,
+            SwarmNodeState.Worker => Worker,
+            SwarmNodeState.Creating or SwarmNodeState.Joining => Starting,
+            SwarmNodeState.Locked => Locked,
+            SwarmNodeState.Removed =>
+                "This node was removed from its swarm. Use \"docker swarm leave --force\", then \"docker swarm join\" to connect it again.",
+            SwarmNodeState.Failed => $"This node belongs to a swarm, but it cannot start: {status.StateReason}",
+            _ => NoSwarm,
+        };
 }

@@ -16,8 +16,7 @@ internal static class ClusterObjects
     /// <param name="reference">The id or name from the client.</param>
     /// <exception cref="EngineApiException">No object matches, or several objects do.</exception>
     public static T Find<T>(IStoreReader state, string kind, string reference)
-        where T : class, IStoreObject =>
-        TryFind<T>(state, kind, reference) ?? throw EngineApiException.NotFound(kind, reference);
+        where T : class, IStoreObject => TryFind<T>(state, kind, reference) ?? throw EngineApiException.NotFound(kind, reference);
 
     /// <summary>Finds an object, or returns null if no object matches.</summary>
     /// <exception cref="EngineApiException">Several objects match.</exception>
@@ -45,9 +44,7 @@ internal static class ClusterObjects
 
     /// <summary>Gets whether an object matches the filters for ids, names and labels.</summary>
     public static bool Matches(Filters filters, string id, string name, Annotations? annotations) =>
-        filters.MatchesPrefix("id", id)
-        && filters.MatchesPrefix("name", name)
-        && filters.MatchesLabels("label", annotations?.Labels);
+        filters.MatchesPrefix("id", id) && filters.MatchesPrefix("name", name) && filters.MatchesLabels("label", annotations?.Labels);
 
     /// <summary>Gets whether tasks have a runtime that the client requests. By default, Docker lists only containers.</summary>
     public static bool MatchesRuntime(Filters filters, TaskSpec? spec)
@@ -62,7 +59,8 @@ internal static class ClusterObjects
     {
         if (typeof(T) != typeof(ClusterTask))
         {
-            return state.ByNamePrefix<T>(name)
+            return state
+                .ByNamePrefix<T>(name)
                 .TakeWhile(o => ObjectNaming.GetName(o).Equals(name, StringComparison.OrdinalIgnoreCase))
                 .Where(o => ObjectNaming.GetName(o) == name);
         }

@@ -14,9 +14,10 @@ internal static class EnumText
     /// <param name="what">The name of the setting, for the error text.</param>
     /// <exception cref="EngineApiException">There is no such value. Docker ignores some of these errors.</exception>
     public static T Read<T>(string text, string what)
-        where T : struct, Enum => text.Length == 0 ? default
-            : TryRead(text, out T value) ? value
-            : throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
+        where T : struct, Enum =>
+        text.Length == 0 ? default
+        : TryRead(text, out T value) ? value
+        : throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
 
     /// <summary>Gets the value of a text, in any case. Numbers and empty texts have no value.</summary>
     /// <returns>True if there is such a value.</returns>
@@ -31,9 +32,11 @@ internal static class EnumText
     /// <exception cref="EngineApiException">There is no such value. Docker reports this as an error of the server.</exception>
     public static List<T> ReadFilter<T>(Filters filters, string key)
         where T : struct, Enum =>
-    [
-        .. filters[key].Where(static text => text.Length > 0).Select(text => TryRead(text, out T value)
-            ? value
-            : throw EngineApiException.ServerError($"Invalid {key} filter: '{text}'")),
-    ];
+        [
+            .. filters[key]
+                .Where(static text => text.Length > 0)
+                .Select(text =>
+                    TryRead(text, out T value) ? value : throw EngineApiException.ServerError($"Invalid {key} filter: '{text}'")
+                ),
+        ];
 }

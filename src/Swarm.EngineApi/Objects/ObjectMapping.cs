@@ -21,8 +21,7 @@ internal static class ObjectMapping
     public static Dictionary<string, string> CopyMap(MapField<string, string>? map) => map is null ? [] : new(map);
 
     /// <summary>Converts options. Without options, the result is null.</summary>
-    public static Dictionary<string, string>? ToMap(MapField<string, string>? map) =>
-        map is { Count: > 0 } ? CopyMap(map) : null;
+    public static Dictionary<string, string>? ToMap(MapField<string, string>? map) => map is { Count: > 0 } ? CopyMap(map) : null;
 
     /// <summary>
     /// Copies the labels of a task or an engine, without the data that this project stores there. Docker's API has no such data.

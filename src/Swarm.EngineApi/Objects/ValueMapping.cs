@@ -11,7 +11,8 @@ using Swarm.EngineApi.Json;
 [assembly: MapperDefaults(
     PropertyNameMappingStrategy = PropertyNameMappingStrategy.CaseInsensitive,
     RequiredMappingStrategy = RequiredMappingStrategy.Target,
-    EnabledConversions = MappingConversionType.Enumerable | MappingConversionType.Dictionary)]
+    EnabledConversions = MappingConversionType.Enumerable | MappingConversionType.Dictionary
+)]
 
 namespace Swarm.EngineApi.Objects;
 
@@ -21,7 +22,8 @@ internal static class ValueMapping
     public static DockerDriver? ToDocker(Driver? stored) =>
         stored is null ? null : new DockerDriver { Name = stored.Name, Options = ObjectMapping.ToMap(stored.Options) };
 
-    public static Driver? ToStored(DockerDriver? sent) => sent is null ? null : new Driver { Name = sent.Name, Options = { sent.Options ?? [] } };
+    public static Driver? ToStored(DockerDriver? sent) =>
+        sent is null ? null : new Driver { Name = sent.Name, Options = { sent.Options ?? [] } };
 
     public static ByteString? ToStored(byte[]? sent) => ByteString.CopyFrom(sent ?? []);
 

@@ -21,9 +21,24 @@ internal sealed class ConfigRoutes(ClusterAccess cluster) : DataRoutes<Config, D
     protected override async Task<string> CreateAsync(DockerConfigSpec sent, Annotations annotations, CancellationToken aborted) =>
         (await Cluster.Control.CreateConfigAsync(new() { Spec = ToSpec(sent, annotations) }, cancellationToken: aborted)).Config.Id;
 
-    protected override Task UpdateAsync(string id, ObjectVersion version, DockerConfigSpec sent, Annotations annotations, CancellationToken aborted) =>
-        Cluster.Control.UpdateConfigAsync(
-            new() { ConfigId = id, ConfigVersion = version, Spec = ToSpec(sent, annotations) }, cancellationToken: aborted).ResponseAsync;
+    protected override Task UpdateAsync(
+        string id,
+        ObjectVersion version,
+        DockerConfigSpec sent,
+        Annotations annotations,
+        CancellationToken aborted
+    ) =>
+        Cluster
+            .Control.UpdateConfigAsync(
+                new()
+                {
+                    ConfigId = id,
+                    ConfigVersion = version,
+                    Spec = ToSpec(sent, annotations),
+                },
+                cancellationToken: aborted
+            )
+            .ResponseAsync;
 
     protected override Task RemoveAsync(string id, CancellationToken aborted) =>
         Cluster.Control.RemoveConfigAsync(new() { ConfigId = id }, cancellationToken: aborted).ResponseAsync;
@@ -31,10 +46,11 @@ internal sealed class ConfigRoutes(ClusterAccess cluster) : DataRoutes<Config, D
     protected override Task RemoveOldVersionsAsync(string id, EngineRequest request) =>
         Cluster.GetClient(request).Configs.RemoveOldVersionsAsync(id, VersionNames.MaxVersions, request.Aborted);
 
-    private static ConfigSpec ToSpec(DockerConfigSpec sent, Annotations annotations) => new()
-    {
-        Annotations = annotations,
-        Data = ValueMapping.ToStored(sent.Data),
-        Templating = ValueMapping.ToStored(sent.Templating),
-    };
+    private static ConfigSpec ToSpec(DockerConfigSpec sent, Annotations annotations) =>
+        new()
+        {
+            Annotations = annotations,
+            Data = ValueMapping.ToStored(sent.Data),
+            Templating = ValueMapping.ToStored(sent.Templating),
+        };
 }

@@ -18,7 +18,10 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
 {
     protected ClusterAccess Cluster => cluster;
 
-    public static void Map<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TRoutes>(RouteGroup<TRoutes> routes, string path)
+    public static void Map<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TRoutes>(
+        RouteGroup<TRoutes> routes,
+        string path
+    )
         where TRoutes : DataRoutes<T, TSpec>
     {
         routes.Get(path, static (r, request) => r.ListAsync(request));
@@ -63,9 +66,13 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
         IStoreReader state = await cluster.ReadAsync(request);
         List<DockerData<TSpec>> list =
         [
-            .. ClusterObjects.InOrder(state.All<T>())
+            .. ClusterObjects
+                .InOrder(state.All<T>())
                 .Select(stored => (Stored: stored, Name: VersionNames.Get(state, stored)))
-                .Where(o => ClusterObjects.Matches(filters, o.Stored.Id, o.Name, VersionNames.GetAnnotations(o.Stored)) && filters.Matches("names", o.Name))
+                .Where(o =>
+                    ClusterObjects.Matches(filters, o.Stored.Id, o.Name, VersionNames.GetAnnotations(o.Stored))
+                    && filters.Matches("names", o.Name)
+                )
                 .Select(o => Show(o.Stored, o.Name)),
         ];
         await request.WriteAsync(list);

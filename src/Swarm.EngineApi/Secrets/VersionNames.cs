@@ -37,7 +37,10 @@ internal static class VersionNames
             }
 
             bool isFirst = reference.EndsWith(FirstVersion, StringComparison.Ordinal);
-            if (isFirst && GetVersions<T>(state, reference[..^FirstVersion.Length]).FirstOrDefault(v => Get(state, v) == reference) is { } first)
+            if (
+                isFirst
+                && GetVersions<T>(state, reference[..^FirstVersion.Length]).FirstOrDefault(v => Get(state, v) == reference) is { } first
+            )
             {
                 return first;
             }
@@ -98,7 +101,8 @@ internal static class VersionNames
     /// <returns>True for the objects of stacks.</returns>
     public static bool CanChange(Annotations? stored, Annotations sent) =>
         stored?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
-        && sent.Labels.TryGetValue(ObjectNaming.StackLabel, out string? other) && stack == other;
+        && sent.Labels.TryGetValue(ObjectNaming.StackLabel, out string? other)
+        && stack == other;
 
     /// <summary>Gets the stored name and labels of a secret or config.</summary>
     public static Annotations? GetAnnotations(IStoreObject data) =>

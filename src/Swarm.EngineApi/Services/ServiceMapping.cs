@@ -36,36 +36,39 @@ internal static class ServiceMapping
     }
 
     /// <summary>Converts the numbers of the tasks of a service.</summary>
-    public static DockerServiceStatus ToDocker(ListServiceStatusesResponse.Types.ServiceStatus status) => new()
-    {
-        RunningTasks = status.RunningTasks,
-        DesiredTasks = status.DesiredTasks,
-        CompletedTasks = status.CompletedTasks,
-    };
-
-    private static DockerUpdateStatus ToDocker(UpdateStatus status) => new()
-    {
-        State = status.State switch
+    public static DockerServiceStatus ToDocker(ListServiceStatusesResponse.Types.ServiceStatus status) =>
+        new()
         {
-            Status.Updating => "updating",
-            Status.Paused => "paused",
-            Status.Completed => "completed",
-            Status.RollbackStarted => "rollback_started",
-            Status.RollbackPaused => "rollback_paused",
-            Status.RollbackCompleted => "rollback_completed",
-            _ => "",
-        },
-        StartedAt = status.StartedAt is { Seconds: not 0 } started ? GoTime.Format(started) : "",
-        CompletedAt = status.CompletedAt is { Seconds: not 0 } completed ? GoTime.Format(completed) : "",
+            RunningTasks = status.RunningTasks,
+            DesiredTasks = status.DesiredTasks,
+            CompletedTasks = status.CompletedTasks,
+        };
 
-        Message = status.State == Status.RollbackCompleted ? "rollback completed" : status.Message,
-    };
+    private static DockerUpdateStatus ToDocker(UpdateStatus status) =>
+        new()
+        {
+            State = status.State switch
+            {
+                Status.Updating => "updating",
+                Status.Paused => "paused",
+                Status.Completed => "completed",
+                Status.RollbackStarted => "rollback_started",
+                Status.RollbackPaused => "rollback_paused",
+                Status.RollbackCompleted => "rollback_completed",
+                _ => "",
+            },
+            StartedAt = status.StartedAt is { Seconds: not 0 } started ? GoTime.Format(started) : "",
+            CompletedAt = status.CompletedAt is { Seconds: not 0 } completed ? GoTime.Format(completed) : "",
 
-    private static DockerJobStatus ToDocker(JobStatus status) => new()
-    {
-        JobIteration = new DockerObjectVersion { Index = status.JobIteration?.Index ?? 0 },
-        LastExecution = GoTime.FormatStored(status.LastExecution),
-    };
+            Message = status.State == Status.RollbackCompleted ? "rollback completed" : status.Message,
+        };
+
+    private static DockerJobStatus ToDocker(JobStatus status) =>
+        new()
+        {
+            JobIteration = new DockerObjectVersion { Index = status.JobIteration?.Index ?? 0 },
+            LastExecution = GoTime.FormatStored(status.LastExecution),
+        };
 }
 
 /// <summary>
@@ -97,7 +100,12 @@ internal static class SpecDefaults
 
     private static DockerUpdateConfig Insert(DockerUpdateConfig? config, UpdateConfig? stored)
     {
-        config ??= new DockerUpdateConfig { Parallelism = 1, FailureAction = "pause", Order = "stop-first" };
+        config ??= new DockerUpdateConfig
+        {
+            Parallelism = 1,
+            FailureAction = "pause",
+            Order = "stop-first",
+        };
 
         // A stored time of 0 is not missing: then tasks are not monitored.
         config.Monitor = stored?.Monitor is null ? ToNanoseconds(SwarmDefaults.UpdateMonitor) : config.Monitor;

@@ -40,17 +40,21 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         StoreView state = await cluster.ReadAsync(request);
         List<DockerService> services =
         [
-            .. ClusterObjects.InOrder(state.All<Service>())
-                .Where(s => ClusterObjects.Matches(filters, s.Id, s.Spec?.Annotations?.Name ?? "", s.Spec?.Annotations)
+            .. ClusterObjects
+                .InOrder(state.All<Service>())
+                .Where(s =>
+                    ClusterObjects.Matches(filters, s.Id, s.Spec?.Annotations?.Name ?? "", s.Spec?.Annotations)
                     && filters.Matches("mode", GetName(s.Spec?.ModeCase))
-                    && ClusterObjects.MatchesRuntime(filters, s.Spec?.Task))
+                    && ClusterObjects.MatchesRuntime(filters, s.Spec?.Task)
+                )
                 .Select(s => Show(state, s)),
         ];
         if (hasStatus && services.Count > 0)
         {
             // The statuses have the order of the ids.
-            IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus> statuses = await cluster.GetClient(request).Services.GetStatusesAsync(
-                services.Select(static s => s.Id), request.Aborted);
+            IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus> statuses = await cluster
+                .GetClient(request)
+                .Services.GetStatusesAsync(services.Select(static s => s.Id), request.Aborted);
             foreach ((DockerService service, ListServiceStatusesResponse.Types.ServiceStatus status) in services.Zip(statuses))
             {
                 service.ServiceStatus = ServiceMapping.ToDocker(status);
@@ -85,8 +89,8 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     // The docker command shows only the message of an update. The message of a failed update contains the id of a task.
     private static string FindReason(Service service, ClusterTask[] tasks) =>
         Array.Find(tasks, t => service.UpdateStatus.Message.Contains(t.Id, StringComparison.Ordinal)) is { } failed ? TaskReasons.Of(failed)
-            : service.UpdateStatus.State == UpdateState.Updating ? ServiceProgress.Of(service, tasks).Reason
-            : "";
+        : service.UpdateStatus.State == UpdateState.Updating ? ServiceProgress.Of(service, tasks).Reason
+        : "";
 
     private async Task CreateAsync(EngineRequest request)
     {
@@ -100,7 +104,9 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
 
         List<string>? warnings = await AddDigestAsync(request, spec);
         CreateServiceResponse created = await cluster.Control.CreateServiceAsync(
-            new CreateServiceRequest { Spec = spec }, cancellationToken: request.Aborted);
+            new CreateServiceRequest { Spec = spec },
+            cancellationToken: request.Aborted
+        );
         warnings = await AddMissingNodesAsync(request, created.Service, warnings);
         await request.WriteAsync(new DockerServiceCreated { Id = created.Service.Id, Warnings = warnings }, StatusCodes.Status201Created);
     }
@@ -136,8 +142,15 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             var other => throw EngineApiException.ServerError($"unrecognized rollback option {other}"),
         };
         UpdateServiceResponse updated = await cluster.Control.UpdateServiceAsync(
-            new UpdateServiceRequest { ServiceId = stored.Id, ServiceVersion = version, Spec = spec, Rollback = rollback },
-            cancellationToken: request.Aborted);
+            new UpdateServiceRequest
+            {
+                ServiceId = stored.Id,
+                ServiceVersion = version,
+                Spec = spec,
+                Rollback = rollback,
+            },
+            cancellationToken: request.Aborted
+        );
         warnings = await AddMissingNodesAsync(request, updated.Service, warnings);
         await request.WriteAsync(new DockerServiceUpdated { Warnings = warnings });
     }
@@ -163,7 +176,8 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         await engine.HasNetworkAsync(name, request.Aborted)
             ? EngineApiException.Forbidden(
                 $"The network {name} cannot be used with services. Only networks scoped to the swarm can be used, "
-                    + "such as those created with the overlay driver.")
+                    + "such as those created with the overlay driver."
+            )
             : EngineApiException.NotFound("network", name);
 
     // Responses do not contain the credentials, so a client cannot send them back.
@@ -180,7 +194,9 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             "previous-spec" => stored.PreviousSpec ?? throw EngineApiException.ServerError("service does not have a previous spec"),
             _ => throw EngineApiException.ServerError("unsupported registryAuthFrom value"),
         };
-        return (source?.Task?.Container ?? throw EngineApiException.ServerError("service does not use container tasks")).PullOptions?.Clone();
+        return (
+            source?.Task?.Container ?? throw EngineApiException.ServerError("service does not use container tasks")
+        ).PullOptions?.Clone();
     }
 
     // Newer clients find the digest themselves.
@@ -194,7 +210,10 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         try
         {
             ResolvedImage image = await images.ResolveAsync(
-                container.Image, RegistryHeader.Decode(container.PullOptions?.RegistryAuth), request.Aborted);
+                container.Image,
+                RegistryHeader.Decode(container.PullOptions?.RegistryAuth),
+                request.Aborted
+            );
             container.Image = image.Reference;
             return null;
         }
@@ -219,16 +238,18 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
 
         Node[] nodes = [.. state.All<Node>()];
         ServiceStory story = ServiceStory.Of(service, [], nodes, time.GetUtcNow());
-        return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length ? warnings
+        return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length
+            ? warnings
             : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} waits, because no node can run it. {first.Node}: {first.Text}"];
     }
 
-    private static string GetName(Mode? mode) => mode switch
-    {
-        Mode.Replicated => "replicated",
-        Mode.Global => "global",
-        Mode.ReplicatedJob => "replicated-job",
-        Mode.GlobalJob => "global-job",
-        _ => "",
-    };
+    private static string GetName(Mode? mode) =>
+        mode switch
+        {
+            Mode.Replicated => "replicated",
+            Mode.Global => "global",
+            Mode.ReplicatedJob => "replicated-job",
+            Mode.GlobalJob => "global-job",
+            _ => "",
+        };
 }

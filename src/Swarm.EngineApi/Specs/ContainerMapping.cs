@@ -48,13 +48,24 @@ internal static partial class ContainerMapping
 
     private static partial FileTarget ToStored(DockerFileTarget sent);
 
-    private static ConfigReference ToStored(DockerConfigReference sent) => (sent.File, sent.Runtime) switch
-    {
-        (null, null) => throw EngineApiException.BadRequest("invalid Config: either File or Runtime should be set"),
-        ({ } file, null) => new() { ConfigId = sent.ConfigId, ConfigName = sent.ConfigName, File = ToStored(file) },
-        (null, not null) => new() { ConfigId = sent.ConfigId, ConfigName = sent.ConfigName, Runtime = new RuntimeTarget() },
-        _ => throw EngineApiException.BadRequest("invalid Config: cannot specify both File and Runtime"),
-    };
+    private static ConfigReference ToStored(DockerConfigReference sent) =>
+        (sent.File, sent.Runtime) switch
+        {
+            (null, null) => throw EngineApiException.BadRequest("invalid Config: either File or Runtime should be set"),
+            ({ } file, null) => new()
+            {
+                ConfigId = sent.ConfigId,
+                ConfigName = sent.ConfigName,
+                File = ToStored(file),
+            },
+            (null, not null) => new()
+            {
+                ConfigId = sent.ConfigId,
+                ConfigName = sent.ConfigName,
+                Runtime = new RuntimeTarget(),
+            },
+            _ => throw EngineApiException.BadRequest("invalid Config: cannot specify both File and Runtime"),
+        };
 }
 
 /// <summary>Converts the mounts of containers. Docker loses some options of bind mounts; this API keeps them.</summary>
@@ -122,9 +133,15 @@ internal static partial class PrivilegesMapping
 
     private static AppArmorMode ToAppArmorMode(string sent) => EnumText.Read<AppArmorMode>(sent, "AppArmorMode");
 
-    private static DockerCredentialSpec? ToDocker(CredentialSpec? stored) => stored is { SourceCase: not CredentialSpec.SourceOneofCase.None }
-        ? new() { Config = stored.Config, File = stored.File, Registry = stored.Registry }
-        : null;
+    private static DockerCredentialSpec? ToDocker(CredentialSpec? stored) =>
+        stored is { SourceCase: not CredentialSpec.SourceOneofCase.None }
+            ? new()
+            {
+                Config = stored.Config,
+                File = stored.File,
+                Registry = stored.Registry,
+            }
+            : null;
 
     private static CredentialSpec ToStored(DockerCredentialSpec sent)
     {

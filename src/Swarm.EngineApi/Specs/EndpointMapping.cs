@@ -23,16 +23,19 @@ internal static partial class EndpointMapping
     public static partial List<DockerNetworkAttachmentConfig> ToDocker(IEnumerable<NetworkAttachmentConfig> stored);
 
     /// <exception cref="EngineApiException">A value is unknown.</exception>
-    public static EndpointSpec? ToStored(DockerEndpointSpec? sent) => sent is null ? null : new EndpointSpec
-    {
-        Mode = sent.Mode switch
-        {
-            "vip" or "" => ResolutionMode.Vip,
-            "dnsrr" => ResolutionMode.Dnsrr,
-            _ => throw EngineApiException.BadRequest($"invalid resolution mode: \"{sent.Mode}\""),
-        },
-        Ports = { (sent.Ports ?? []).Select(ToStored) },
-    };
+    public static EndpointSpec? ToStored(DockerEndpointSpec? sent) =>
+        sent is null
+            ? null
+            : new EndpointSpec
+            {
+                Mode = sent.Mode switch
+                {
+                    "vip" or "" => ResolutionMode.Vip,
+                    "dnsrr" => ResolutionMode.Dnsrr,
+                    _ => throw EngineApiException.BadRequest($"invalid resolution mode: \"{sent.Mode}\""),
+                },
+                Ports = { (sent.Ports ?? []).Select(ToStored) },
+            };
 
     [MapProperty(nameof(DockerNetworkAttachmentConfig.DriverOpts), nameof(NetworkAttachmentConfig.DriverAttachmentOpts))]
     [MapperIgnoreTarget(nameof(NetworkAttachmentConfig.Addresses))]

@@ -34,7 +34,11 @@ internal static partial class PluginMapping
 
     /// <summary>Converts a plugin from a client.</summary>
     public static GenericRuntimeSpec ToStored(DockerPluginSpec sent) =>
-        new() { Kind = Kind, Payload = new Any { TypeUrl = TypeUrl, Value = Copy(sent).ToByteString() } };
+        new()
+        {
+            Kind = Kind,
+            Payload = new Any { TypeUrl = TypeUrl, Value = Copy(sent).ToByteString() },
+        };
 
     private static partial DockerPluginSpec Copy(PluginSpec stored);
 

@@ -24,64 +24,85 @@ internal static partial class PolicyMapping
     public static partial RestartPolicy? ToStored(DockerRestartPolicy? sent);
 
     /// <summary>Converts the rules for the placement.</summary>
-    public static DockerPlacement? ToDocker(Placement? stored) => stored is null ? null : new DockerPlacement
-    {
-        Constraints = [.. stored.Constraints],
-        Preferences = [.. stored.Preferences.Where(static p => p.Spread is not null).Select(static p =>
-            new DockerPlacementPreference { Spread = new() { SpreadDescriptor = p.Spread.SpreadDescriptor } })],
-        MaxReplicas = stored.MaxReplicas,
-        Platforms = [.. stored.Platforms.Select(static p => new DockerPlatform { Architecture = p.Architecture, Os = p.Os })],
-    };
+    public static DockerPlacement? ToDocker(Placement? stored) =>
+        stored is null
+            ? null
+            : new DockerPlacement
+            {
+                Constraints = [.. stored.Constraints],
+                Preferences =
+                [
+                    .. stored
+                        .Preferences.Where(static p => p.Spread is not null)
+                        .Select(static p => new DockerPlacementPreference
+                        {
+                            Spread = new() { SpreadDescriptor = p.Spread.SpreadDescriptor },
+                        }),
+                ],
+                MaxReplicas = stored.MaxReplicas,
+                Platforms = [.. stored.Platforms.Select(static p => new DockerPlatform { Architecture = p.Architecture, Os = p.Os })],
+            };
 
     /// <summary>Converts the rules for the placement from a client.</summary>
-    public static Placement? ToStored(DockerPlacement? sent) => sent is null ? null : new Placement
-    {
-        Constraints = { sent.Constraints ?? [] },
-        Preferences =
-        {
-            (sent.Preferences ?? []).Where(static p => p.Spread is not null).Select(static p =>
-                new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = p.Spread!.SpreadDescriptor } }),
-        },
-        MaxReplicas = sent.MaxReplicas,
-        Platforms = { (sent.Platforms ?? []).Select(static p => new Platform { Architecture = p.Architecture, Os = p.Os }) },
-    };
+    public static Placement? ToStored(DockerPlacement? sent) =>
+        sent is null
+            ? null
+            : new Placement
+            {
+                Constraints = { sent.Constraints ?? [] },
+                Preferences =
+                {
+                    (sent.Preferences ?? [])
+                        .Where(static p => p.Spread is not null)
+                        .Select(static p => new PlacementPreference
+                        {
+                            Spread = new SpreadOver { SpreadDescriptor = p.Spread!.SpreadDescriptor },
+                        }),
+                },
+                MaxReplicas = sent.MaxReplicas,
+                Platforms = { (sent.Platforms ?? []).Select(static p => new Platform { Architecture = p.Architecture, Os = p.Os }) },
+            };
 
     public static partial DockerUpdateConfig? ToDocker(UpdateConfig? stored);
 
     /// <exception cref="EngineApiException">The action or the order is unknown.</exception>
     public static partial UpdateConfig? ToStored(DockerUpdateConfig? sent);
 
-    private static string ToText(Condition stored) => stored switch
-    {
-        Condition.None => "none",
-        Condition.OnFailure => "on-failure",
-        _ => "any",
-    };
+    private static string ToText(Condition stored) =>
+        stored switch
+        {
+            Condition.None => "none",
+            Condition.OnFailure => "on-failure",
+            _ => "any",
+        };
 
-    private static Condition ToCondition(string sent) => sent switch
-    {
-        "none" => Condition.None,
-        "on-failure" => Condition.OnFailure,
-        "any" or "" => Condition.Any,
-        _ => throw EngineApiException.BadRequest($"invalid RestartCondition: \"{sent}\""),
-    };
+    private static Condition ToCondition(string sent) =>
+        sent switch
+        {
+            "none" => Condition.None,
+            "on-failure" => Condition.OnFailure,
+            "any" or "" => Condition.Any,
+            _ => throw EngineApiException.BadRequest($"invalid RestartCondition: \"{sent}\""),
+        };
 
     private static string ToText(FailureAction stored) => EnumText.Write(stored);
 
-    private static FailureAction ToFailureAction(string sent) => sent switch
-    {
-        "pause" or "" => FailureAction.Pause,
-        "continue" => FailureAction.Continue,
-        "rollback" => FailureAction.Rollback,
-        _ => throw EngineApiException.BadRequest($"unrecognized update failure action {sent}"),
-    };
+    private static FailureAction ToFailureAction(string sent) =>
+        sent switch
+        {
+            "pause" or "" => FailureAction.Pause,
+            "continue" => FailureAction.Continue,
+            "rollback" => FailureAction.Rollback,
+            _ => throw EngineApiException.BadRequest($"unrecognized update failure action {sent}"),
+        };
 
     private static string ToText(UpdateOrder stored) => stored == UpdateOrder.StartFirst ? StartFirst : StopFirst;
 
-    private static UpdateOrder ToOrder(string sent) => sent switch
-    {
-        StopFirst or "" => UpdateOrder.StopFirst,
-        StartFirst => UpdateOrder.StartFirst,
-        _ => throw EngineApiException.BadRequest($"unrecognized update order {sent}"),
-    };
+    private static UpdateOrder ToOrder(string sent) =>
+        sent switch
+        {
+            StopFirst or "" => UpdateOrder.StopFirst,
+            StartFirst => UpdateOrder.StartFirst,
+            _ => throw EngineApiException.BadRequest($"unrecognized update order {sent}"),
+        };
 }

@@ -11,55 +11,78 @@ internal static class ResourceMapping
     {
         ResourceRequirements? stored = task.Resources;
         long pids = task.Container?.PidsLimit ?? 0;
-        return stored is null && pids == 0 ? null : new DockerResourceRequirements
-        {
-            Limits = stored?.Limits is null && pids == 0 ? null : new DockerLimit
+        return stored is null && pids == 0
+            ? null
+            : new DockerResourceRequirements
             {
-                NanoCpus = stored?.Limits?.NanoCpus ?? 0,
-                MemoryBytes = stored?.Limits?.MemoryBytes ?? 0,
-                Pids = pids,
-            },
-            Reservations = stored?.Reservations is { } reservations ? ToDocker(reservations) : null,
-        };
+                Limits =
+                    stored?.Limits is null && pids == 0
+                        ? null
+                        : new DockerLimit
+                        {
+                            NanoCpus = stored?.Limits?.NanoCpus ?? 0,
+                            MemoryBytes = stored?.Limits?.MemoryBytes ?? 0,
+                            Pids = pids,
+                        },
+                Reservations = stored?.Reservations is { } reservations ? ToDocker(reservations) : null,
+            };
     }
 
     /// <summary>Converts the resources of a node, or the reservations of a task.</summary>
-    public static DockerResources ToDocker(Resources stored) => new()
-    {
-        NanoCpus = stored.NanoCpus,
-        MemoryBytes = stored.MemoryBytes,
-        GenericResources = ToDocker(stored.Generic),
-    };
+    public static DockerResources ToDocker(Resources stored) =>
+        new()
+        {
+            NanoCpus = stored.NanoCpus,
+            MemoryBytes = stored.MemoryBytes,
+            GenericResources = ToDocker(stored.Generic),
+        };
 
     /// <summary>Converts resources other than CPU and memory.</summary>
     public static List<DockerGenericResource> ToDocker(IEnumerable<GenericResource> stored) =>
         [.. stored.Select(ToDocker).OfType<DockerGenericResource>()];
 
     /// <summary>Converts the resources that a task needs from a client.</summary>
-    public static ResourceRequirements? ToStored(DockerResourceRequirements? sent) => sent is null ? null : new ResourceRequirements
-    {
-        Limits = sent.Limits is { } limits ? new Resources { NanoCpus = limits.NanoCpus, MemoryBytes = limits.MemoryBytes } : null,
-        Reservations = sent.Reservations is { } reserved
-            ? new Resources
+    public static ResourceRequirements? ToStored(DockerResourceRequirements? sent) =>
+        sent is null
+            ? null
+            : new ResourceRequirements
             {
-                NanoCpus = reserved.NanoCpus,
-                MemoryBytes = reserved.MemoryBytes,
-                Generic = { (reserved.GenericResources ?? []).Select(ToStored).OfType<GenericResource>() },
-            }
-            : null,
-    };
+                Limits = sent.Limits is { } limits ? new Resources { NanoCpus = limits.NanoCpus, MemoryBytes = limits.MemoryBytes } : null,
+                Reservations = sent.Reservations is { } reserved
+                    ? new Resources
+                    {
+                        NanoCpus = reserved.NanoCpus,
+                        MemoryBytes = reserved.MemoryBytes,
+                        Generic = { (reserved.GenericResources ?? []).Select(ToStored).OfType<GenericResource>() },
+                    }
+                    : null,
+            };
 
-    private static DockerGenericResource? ToDocker(GenericResource stored) => stored switch
-    {
-        { DiscreteResourceSpec: { } count } => new() { DiscreteResourceSpec = new() { Kind = count.Kind, Value = count.Value } },
-        { NamedResourceSpec: { } item } => new() { NamedResourceSpec = new() { Kind = item.Kind, Value = item.Value } },
-        _ => null,
-    };
+    private static DockerGenericResource? ToDocker(GenericResource stored) =>
+        stored switch
+        {
+            { DiscreteResourceSpec: { } count } => new()
+            {
+                DiscreteResourceSpec = new() { Kind = count.Kind, Value = count.Value },
+            },
+            { NamedResourceSpec: { } item } => new()
+            {
+                NamedResourceSpec = new() { Kind = item.Kind, Value = item.Value },
+            },
+            _ => null,
+        };
 
-    private static GenericResource? ToStored(DockerGenericResource sent) => sent switch
-    {
-        { DiscreteResourceSpec: { } count } => new() { DiscreteResourceSpec = new() { Kind = count.Kind, Value = count.Value } },
-        { NamedResourceSpec: { } item } => new() { NamedResourceSpec = new() { Kind = item.Kind, Value = item.Value } },
-        _ => null,
-    };
+    private static GenericResource? ToStored(DockerGenericResource sent) =>
+        sent switch
+        {
+            { DiscreteResourceSpec: { } count } => new()
+            {
+                DiscreteResourceSpec = new() { Kind = count.Kind, Value = count.Value },
+            },
+            { NamedResourceSpec: { } item } => new()
+            {
+                NamedResourceSpec = new() { Kind = item.Kind, Value = item.Value },
+            },
+            _ => null,
+        };
 }

@@ -12,19 +12,20 @@ namespace Swarm.EngineApi.Services.Specs;
 internal static class ServiceSpecMapping
 {
     /// <summary>Converts a stored spec.</summary>
-    public static DockerServiceSpec ToDocker(ServiceSpec stored) => new()
-    {
-        Name = stored.Annotations?.Name ?? "",
-        Labels = GetLabels(stored.Annotations),
-        TaskTemplate = TaskSpecMapping.ToDockerTemplate(stored.Task ?? new TaskSpec()),
-        Mode = GetMode(stored),
-        UpdateConfig = PolicyMapping.ToDocker(stored.Update),
-        RollbackConfig = PolicyMapping.ToDocker(stored.Rollback),
+    public static DockerServiceSpec ToDocker(ServiceSpec stored) =>
+        new()
+        {
+            Name = stored.Annotations?.Name ?? "",
+            Labels = GetLabels(stored.Annotations),
+            TaskTemplate = TaskSpecMapping.ToDockerTemplate(stored.Task ?? new TaskSpec()),
+            Mode = GetMode(stored),
+            UpdateConfig = PolicyMapping.ToDocker(stored.Update),
+            RollbackConfig = PolicyMapping.ToDocker(stored.Rollback),
 #pragma warning disable CS0612 // Old clients still send networks here.
-        Networks = EndpointMapping.ToDocker(stored.Networks),
+            Networks = EndpointMapping.ToDocker(stored.Networks),
 #pragma warning restore CS0612
-        EndpointSpec = stored.Endpoint is { } endpoint ? EndpointMapping.ToDocker(endpoint) : null,
-    };
+            EndpointSpec = stored.Endpoint is { } endpoint ? EndpointMapping.ToDocker(endpoint) : null,
+        };
 
     /// <summary>Converts the spec of a request.</summary>
     /// <param name="sent">
@@ -72,21 +73,22 @@ internal static class ServiceSpecMapping
         return labels;
     }
 
-    private static DockerServiceMode GetMode(ServiceSpec stored) => stored.ModeCase switch
-    {
-        Mode.Replicated => new() { Replicated = new() { Replicas = stored.Replicated.Replicas } },
-        Mode.Global => new() { Global = new() },
-        Mode.ReplicatedJob => new()
+    private static DockerServiceMode GetMode(ServiceSpec stored) =>
+        stored.ModeCase switch
         {
-            ReplicatedJob = new()
+            Mode.Replicated => new() { Replicated = new() { Replicas = stored.Replicated.Replicas } },
+            Mode.Global => new() { Global = new() },
+            Mode.ReplicatedJob => new()
             {
-                MaxConcurrent = stored.ReplicatedJob.MaxConcurrent,
-                TotalCompletions = stored.ReplicatedJob.TotalCompletions,
+                ReplicatedJob = new()
+                {
+                    MaxConcurrent = stored.ReplicatedJob.MaxConcurrent,
+                    TotalCompletions = stored.ReplicatedJob.TotalCompletions,
+                },
             },
-        },
-        Mode.GlobalJob => new() { GlobalJob = new() },
-        _ => new(),
-    };
+            Mode.GlobalJob => new() { GlobalJob = new() },
+            _ => new(),
+        };
 
     private static void SetMode(ServiceSpec spec, DockerServiceMode mode)
     {
@@ -140,16 +142,74 @@ internal static class RandomName
 
     private static readonly string[] Adjectives =
     [
-        "blue", "bold", "brave", "bright", "calm", "clear", "clever", "early", "fast", "fresh", "gentle", "golden", "good", "green",
-        "happy", "kind", "light", "lucky", "new", "open", "quick", "quiet", "red", "ready", "silver", "smart", "steady", "strong", "sunny",
-        "warm", "wise", "young",
+        "blue",
+        "bold",
+        "brave",
+        "bright",
+        "calm",
+        "clear",
+        "clever",
+        "early",
+        "fast",
+        "fresh",
+        "gentle",
+        "golden",
+        "good",
+        "green",
+        "happy",
+        "kind",
+        "light",
+        "lucky",
+        "new",
+        "open",
+        "quick",
+        "quiet",
+        "red",
+        "ready",
+        "silver",
+        "smart",
+        "steady",
+        "strong",
+        "sunny",
+        "warm",
+        "wise",
+        "young",
     ];
 
     private static readonly string[] Nouns =
     [
-        "bear", "bird", "boat", "bridge", "cloud", "deer", "eagle", "field", "fish", "forest", "fox", "garden", "harbor", "hill", "horse",
-        "island", "lake", "leaf", "lion", "moon", "mountain", "ocean", "otter", "owl", "rabbit", "river", "ship", "star", "stone", "tiger",
-        "tree", "valley",
+        "bear",
+        "bird",
+        "boat",
+        "bridge",
+        "cloud",
+        "deer",
+        "eagle",
+        "field",
+        "fish",
+        "forest",
+        "fox",
+        "garden",
+        "harbor",
+        "hill",
+        "horse",
+        "island",
+        "lake",
+        "leaf",
+        "lion",
+        "moon",
+        "mountain",
+        "ocean",
+        "otter",
+        "owl",
+        "rabbit",
+        "river",
+        "ship",
+        "star",
+        "stone",
+        "tiger",
+        "tree",
+        "valley",
     ];
 
     /// <summary>Creates a name, for example <c>calm_river_4821</c>.</summary>

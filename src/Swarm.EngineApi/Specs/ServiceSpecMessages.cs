@@ -12,9 +12,17 @@ internal sealed record DockerServiceSpec
     public Dictionary<string, string>? Labels { get; set; }
 
     // The properties without a question mark are also never null after a client has sent null.
-    public DockerTaskSpec TaskTemplate { get; set => field = value ?? new(); } = new();
+    public DockerTaskSpec TaskTemplate
+    {
+        get;
+        set => field = value ?? new();
+    } = new();
 
-    public DockerServiceMode Mode { get; set => field = value ?? new(); } = new();
+    public DockerServiceMode Mode
+    {
+        get;
+        set => field = value ?? new();
+    } = new();
 
     [OmitEmpty]
     public DockerUpdateConfig? UpdateConfig { get; set; }

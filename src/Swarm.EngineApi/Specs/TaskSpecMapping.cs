@@ -27,30 +27,31 @@ internal static class TaskSpecMapping
     }
 
     /// <summary>Converts the task spec of a service.</summary>
-    public static DockerTaskSpec ToDockerTemplate(TaskSpec stored) => new()
-    {
-        ContainerSpec = stored.RuntimeCase switch
+    public static DockerTaskSpec ToDockerTemplate(TaskSpec stored) =>
+        new()
         {
-            RuntimeCase.Container => ContainerMapping.ToDocker(stored.Container),
-            RuntimeCase.Generic when stored.Generic.Kind != PluginMapping.Kind => Describe(stored.Generic),
-            _ => null,
-        },
-        PluginSpec = stored.Generic?.Kind == PluginMapping.Kind ? PluginMapping.ToDocker(stored.Generic) : null,
-        NetworkAttachmentSpec = stored.Attachment is { } attachment ? new() { ContainerId = attachment.ContainerId } : null,
-        Resources = ResourceMapping.ToDocker(stored),
-        RestartPolicy = PolicyMapping.ToDocker(stored.Restart),
-        Placement = PolicyMapping.ToDocker(stored.Placement),
-        Networks = EndpointMapping.ToDocker(stored.Networks),
-        LogDriver = ValueMapping.ToDocker(stored.LogDriver),
-        ForceUpdate = stored.ForceUpdate,
-        Runtime = stored.RuntimeCase switch
-        {
-            RuntimeCase.Container => ContainerRuntime,
-            RuntimeCase.Generic => stored.Generic?.Kind ?? "",
-            RuntimeCase.Attachment => AttachmentRuntime,
-            _ => "",
-        },
-    };
+            ContainerSpec = stored.RuntimeCase switch
+            {
+                RuntimeCase.Container => ContainerMapping.ToDocker(stored.Container),
+                RuntimeCase.Generic when stored.Generic.Kind != PluginMapping.Kind => Describe(stored.Generic),
+                _ => null,
+            },
+            PluginSpec = stored.Generic?.Kind == PluginMapping.Kind ? PluginMapping.ToDocker(stored.Generic) : null,
+            NetworkAttachmentSpec = stored.Attachment is { } attachment ? new() { ContainerId = attachment.ContainerId } : null,
+            Resources = ResourceMapping.ToDocker(stored),
+            RestartPolicy = PolicyMapping.ToDocker(stored.Restart),
+            Placement = PolicyMapping.ToDocker(stored.Placement),
+            Networks = EndpointMapping.ToDocker(stored.Networks),
+            LogDriver = ValueMapping.ToDocker(stored.LogDriver),
+            ForceUpdate = stored.ForceUpdate,
+            Runtime = stored.RuntimeCase switch
+            {
+                RuntimeCase.Container => ContainerRuntime,
+                RuntimeCase.Generic => stored.Generic?.Kind ?? "",
+                RuntimeCase.Attachment => AttachmentRuntime,
+                _ => "",
+            },
+        };
 
     /// <summary>Converts the task spec of a service from a client.</summary>
     /// <exception cref="EngineApiException">The spec is not valid.</exception>
@@ -94,7 +95,8 @@ internal static class TaskSpecMapping
         return sent.ContainerSpec is null || StoredParts.AreEqual(sent.ContainerSpec, Describe(stored))
             ? stored.Clone()
             : throw EngineApiException.BadRequest(
-                $"the service runs work of the kind {stored.Kind}, not containers: change this work with \"swarmctl service update\"");
+                $"the service runs work of the kind {stored.Kind}, not containers: change this work with \"swarmctl service update\""
+            );
     }
 
     private static EngineApiException Mismatch() => EngineApiException.BadRequest("mismatched Runtime and *Spec fields");

@@ -37,7 +37,8 @@ internal static class StandaloneRequests
     public static async Task<JsonObject> ReadObjectAsync(this EngineRequest request)
     {
         byte[] body = await request.ReadBodyAsync();
-        return body.Length == 0 ? new JsonObject()
+        return body.Length == 0
+            ? new JsonObject()
             : JsonFields.Parse(body) as JsonObject ?? throw EngineApiException.BadRequest("invalid JSON: the body must be an object");
     }
 }

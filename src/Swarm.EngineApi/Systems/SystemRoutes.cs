@@ -47,7 +47,9 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
     {
         using JsonDocument? found = await engine.GetAsync("/info", request.Version, request.Aborted);
         JsonElement? info = AsObject(found);
-        string? problem = info is null ? await engine.FindProblemAsync(request.Aborted) ?? "the Docker Engine has no valid response to /info" : null;
+        string? problem = info is null
+            ? await engine.FindProblemAsync(request.Aborted) ?? "the Docker Engine has no valid response to /info"
+            : null;
         await request.WriteJsonAsync(SystemInfo.Create(info, SwarmInfo.Create(cluster.Node), problem));
     }
 
@@ -61,8 +63,10 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
     private async Task GetDiskUsageAsync(EngineRequest request)
     {
         List<JsonElement> volumes = GetVolumes(request);
-        using JsonDocument? found = volumes.Count == 0 ? null
-            : await engine.ReadAsync("/system/df" + request.Http.Request.QueryString, request.Version, request.Aborted);
+        using JsonDocument? found =
+            volumes.Count == 0
+                ? null
+                : await engine.ReadAsync("/system/df" + request.Http.Request.QueryString, request.Version, request.Aborted);
         if (found is not null)
         {
             JsonObject usage = JsonObject.Create(found.RootElement)!;
@@ -91,12 +95,16 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
             : [];
     }
 
-    private static JsonElement Describe(Volume volume) => EngineJson.ToElement(VolumeMapping.ToDocker(volume) with
-    {
-        UsageData = new DockerVolumeUsage { RefCount = volume.PublishStatus.Count, Size = volume.VolumeInfo?.CapacityBytes ?? 0 },
-    });
+    private static JsonElement Describe(Volume volume) =>
+        EngineJson.ToElement(
+            VolumeMapping.ToDocker(volume) with
+            {
+                UsageData = new DockerVolumeUsage { RefCount = volume.PublishStatus.Count, Size = volume.VolumeInfo?.CapacityBytes ?? 0 },
+            }
+        );
 
-    private static JsonElement? AsObject(JsonDocument? found) => found?.RootElement.ValueKind == JsonValueKind.Object ? found.RootElement : null;
+    private static JsonElement? AsObject(JsonDocument? found) =>
+        found?.RootElement.ValueKind == JsonValueKind.Object ? found.RootElement : null;
 }
 
 /// <summary>
@@ -114,16 +122,18 @@ internal static class SwarmInfo
         var info = new DockerSwarmInfo
         {
             NodeId = node.NodeId,
-            NodeAddr = status.State == SwarmNodeState.NoCluster ? ""
+            NodeAddr =
+                status.State == SwarmNodeState.NoCluster ? ""
                 : node.AdvertisedHost is { Length: > 0 } host ? host
                 : FindLocalAddress(status.SessionManager),
             LocalNodeState = NodeStates.GetLocalState(status),
             Error = status.State is SwarmNodeState.Locked or SwarmNodeState.Removed or SwarmNodeState.Failed
                 ? NodeStates.FindProblem(status) ?? ""
                 : "",
-            RemoteManagers = status.Managers.Count == 0
-                ? null
-                : [.. status.Managers.Select(static m => new DockerPeer { NodeId = m.Key, Addr = m.Value })],
+            RemoteManagers =
+                status.Managers.Count == 0
+                    ? null
+                    : [.. status.Managers.Select(static m => new DockerPeer { NodeId = m.Key, Addr = m.Value })],
         };
         if (status.State == SwarmNodeState.Manager && node.Manager is { } manager)
         {
@@ -176,7 +186,8 @@ internal static class SwarmInfo
 /// </summary>
 internal static class SystemInfo
 {
-    private const string OtherSwarm = "WARNING: the Docker Engine of this node belongs to another swarm, so its containers cannot join the "
+    private const string OtherSwarm =
+        "WARNING: the Docker Engine of this node belongs to another swarm, so its containers cannot join the "
         + "networks of this swarm. Run 'docker --host ADDRESS swarm leave' with the address of the engine.";
 
     /// <summary>Creates the response.</summary>
@@ -214,30 +225,36 @@ internal static class SystemInfo
 
     private static bool IsInSwarmMode(JsonElement? engine) =>
         engine is { } info
-        && info.TryGetProperty("Swarm", out JsonElement swarm) && swarm.ValueKind == JsonValueKind.Object
-        && swarm.TryGetProperty("LocalNodeState", out JsonElement state) && state.GetString() is not (null or "" or "inactive");
+        && info.TryGetProperty("Swarm", out JsonElement swarm)
+        && swarm.ValueKind == JsonValueKind.Object
+        && swarm.TryGetProperty("LocalNodeState", out JsonElement state)
+        && state.GetString() is not (null or "" or "inactive");
 
     // The response on a machine without an engine. Clients expect that all these values exist.
-    private static JsonElement DescribeMachine(string nodeId) => JsonElement.Parse(
-        $$"""
-        {
-          "ID": {{Quote(nodeId)}}, "Containers": 0, "ContainersRunning": 0, "ContainersPaused": 0, "ContainersStopped": 0, "Images": 0,
-          "Driver": "", "DriverStatus": null, "Plugins": { "Volume": [], "Network": [], "Authorization": null, "Log": [] },
-          "MemoryLimit": true, "SwapLimit": true, "CpuCfsPeriod": true, "CpuCfsQuota": true, "CPUShares": true, "CPUSet": true,
-          "PidsLimit": true, "IPv4Forwarding": true, "Debug": false, "NFd": 0, "OomKillDisable": true, "NGoroutines": 0,
-          "SystemTime": {{Quote(GoTime.Format(Timestamp.FromDateTimeOffset(TimeProvider.System.GetUtcNow())))}},
-          "LoggingDriver": "", "CgroupDriver": "", "NEventsListener": 0, "KernelVersion": {{Quote($"{Environment.OSVersion.Version}")}},
-          "OperatingSystem": {{Quote(RuntimeInformation.OSDescription)}}, "OSVersion": "", "OSType": "linux",
-          "Architecture": {{Quote(RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64")}},
-          "IndexServerAddress": "https://index.docker.io/v1/",
-          "RegistryConfig": { "IndexConfigs": {}, "InsecureRegistryCIDRs": [], "Mirrors": null },
-          "NCPU": {{Environment.ProcessorCount}}, "MemTotal": {{GC.GetGCMemoryInfo().TotalAvailableMemoryBytes}}, "GenericResources": null,
-          "DockerRootDir": "", "HttpProxy": "", "HttpsProxy": "", "NoProxy": "", "Name": {{Quote(Environment.MachineName)}}, "Labels": [],
-          "ExperimentalBuild": false, "ServerVersion": {{Quote(EngineEndpoint.EngineVersion)}}, "Runtimes": {}, "DefaultRuntime": "",
-          "Swarm": null, "LiveRestoreEnabled": false, "Isolation": "", "InitBinary": "", "ContainerdCommit": { "ID": "" },
-          "RuncCommit": { "ID": "" }, "InitCommit": { "ID": "" }, "SecurityOptions": [], "CDISpecDirs": [], "Warnings": null
-        }
-        """);
+    private static JsonElement DescribeMachine(string nodeId) =>
+        JsonElement.Parse(
+            $$"""
+            {
+              "ID": {{Quote(nodeId)}}, "Containers": 0, "ContainersRunning": 0, "ContainersPaused": 0, "ContainersStopped": 0, "Images": 0,
+              "Driver": "", "DriverStatus": null, "Plugins": { "Volume": [], "Network": [], "Authorization": null, "Log": [] },
+              "MemoryLimit": true, "SwapLimit": true, "CpuCfsPeriod": true, "CpuCfsQuota": true, "CPUShares": true, "CPUSet": true,
+              "PidsLimit": true, "IPv4Forwarding": true, "Debug": false, "NFd": 0, "OomKillDisable": true, "NGoroutines": 0,
+              "SystemTime": {{Quote(GoTime.Format(Timestamp.FromDateTimeOffset(TimeProvider.System.GetUtcNow())))}},
+              "LoggingDriver": "", "CgroupDriver": "", "NEventsListener": 0, "KernelVersion": {{Quote($"{Environment.OSVersion.Version}")}},
+              "OperatingSystem": {{Quote(RuntimeInformation.OSDescription)}}, "OSVersion": "", "OSType": "linux",
+              "Architecture": {{Quote(RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64")}},
+              "IndexServerAddress": "https://index.docker.io/v1/",
+              "RegistryConfig": { "IndexConfigs": {}, "InsecureRegistryCIDRs": [], "Mirrors": null },
+              "NCPU": {{Environment.ProcessorCount}}, "MemTotal": {{GC.GetGCMemoryInfo().TotalAvailableMemoryBytes}}, "GenericResources": null,
+              "DockerRootDir": "", "HttpProxy": "", "HttpsProxy": "", "NoProxy": "", "Name": {{Quote(
+                Environment.MachineName
+            )}}, "Labels": [],
+              "ExperimentalBuild": false, "ServerVersion": {{Quote(EngineEndpoint.EngineVersion)}}, "Runtimes": {}, "DefaultRuntime": "",
+              "Swarm": null, "LiveRestoreEnabled": false, "Isolation": "", "InitBinary": "", "ContainerdCommit": { "ID": "" },
+              "RuncCommit": { "ID": "" }, "InitCommit": { "ID": "" }, "SecurityOptions": [], "CDISpecDirs": [], "Warnings": null
+            }
+            """
+        );
 
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text)}\"";
 }
@@ -270,11 +287,12 @@ internal static class SystemVersion
         return version;
     }
 
-    private static DockerVersion DescribeMachine() => new()
-    {
-        Version = EngineEndpoint.EngineVersion,
-        Os = "linux",
-        Arch = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64",
-        KernelVersion = $"{Environment.OSVersion.Version}",
-    };
+    private static DockerVersion DescribeMachine() =>
+        new()
+        {
+            Version = EngineEndpoint.EngineVersion,
+            Os = "linux",
+            Arch = RuntimeInformation.OSArchitecture == Architecture.Arm64 ? "arm64" : "amd64",
+            KernelVersion = $"{Environment.OSVersion.Version}",
+        };
 }

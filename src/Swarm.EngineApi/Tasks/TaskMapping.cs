@@ -16,34 +16,51 @@ internal static class TaskMapping
     /// <summary>Converts a task.</summary>
     /// <param name="task">The stored task.</param>
     /// <param name="slot">The tasks of its slot. They show why the previous task failed. Empty: only the reason of the task itself.</param>
-    public static DockerTask ToDocker(ClusterTask task, params IEnumerable<ClusterTask> slot) => new DockerTask
-    {
-        Name = task.Annotations?.Name ?? "",
-        Labels = ObjectMapping.GetUserLabels(task.Annotations?.Labels),
-        Spec = TaskSpecMapping.ToDockerTask(task.Spec ?? new TaskSpec()),
-        ServiceId = task.ServiceId,
-        Slot = (long)task.Slot,
-        NodeId = task.NodeId,
-        Status = ToDocker(task.Status ?? new ClusterTaskStatus(), GetError(task, slot)),
-        DesiredState = EnumText.Write(task.DesiredState),
-        NetworksAttachments = [.. task.Networks.Select(AttachmentMapping.ToDocker)],
-        GenericResources = ResourceMapping.ToDocker(task.AssignedGenericResources),
-        JobIteration = task.JobIteration is { } run ? new DockerObjectVersion { Index = run.Index } : null,
-        Volumes = task.Volumes.Count == 0 ? null : [.. task.Volumes.Select(static v =>
-            new DockerVolumeAttachment { Id = v.Id, Source = v.Source, Target = v.Target })],
-    }.WithIdAndTimes(task);
+    public static DockerTask ToDocker(ClusterTask task, params IEnumerable<ClusterTask> slot) =>
+        new DockerTask
+        {
+            Name = task.Annotations?.Name ?? "",
+            Labels = ObjectMapping.GetUserLabels(task.Annotations?.Labels),
+            Spec = TaskSpecMapping.ToDockerTask(task.Spec ?? new TaskSpec()),
+            ServiceId = task.ServiceId,
+            Slot = (long)task.Slot,
+            NodeId = task.NodeId,
+            Status = ToDocker(task.Status ?? new ClusterTaskStatus(), GetError(task, slot)),
+            DesiredState = EnumText.Write(task.DesiredState),
+            NetworksAttachments = [.. task.Networks.Select(AttachmentMapping.ToDocker)],
+            GenericResources = ResourceMapping.ToDocker(task.AssignedGenericResources),
+            JobIteration = task.JobIteration is { } run ? new DockerObjectVersion { Index = run.Index } : null,
+            Volumes =
+                task.Volumes.Count == 0
+                    ? null
+                    :
+                    [
+                        .. task.Volumes.Select(static v => new DockerVolumeAttachment
+                        {
+                            Id = v.Id,
+                            Source = v.Source,
+                            Target = v.Target,
+                        }),
+                    ],
+        }.WithIdAndTimes(task);
 
-    private static DockerTaskStatus ToDocker(ClusterTaskStatus status, string error) => new()
-    {
-        Timestamp = GoTime.FormatStored(status.Timestamp),
-        State = EnumText.Write(status.State),
-        Message = status.Message,
-        Err = error,
-        ContainerStatus = status.Container is { } container
-            ? new DockerContainerStatus { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode }
-            : null,
-        PortStatus = EndpointMapping.ToDocker(status.PortStatus ?? new PortStatus()),
-    };
+    private static DockerTaskStatus ToDocker(ClusterTaskStatus status, string error) =>
+        new()
+        {
+            Timestamp = GoTime.FormatStored(status.Timestamp),
+            State = EnumText.Write(status.State),
+            Message = status.Message,
+            Err = error,
+            ContainerStatus = status.Container is { } container
+                ? new DockerContainerStatus
+                {
+                    ContainerId = container.ContainerId,
+                    Pid = container.Pid,
+                    ExitCode = container.ExitCode,
+                }
+                : null,
+            PortStatus = EndpointMapping.ToDocker(status.PortStatus ?? new PortStatus()),
+        };
 
     // The docker command shows no other text of a task. Tools compare Docker's words for an unhealthy container.
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
@@ -51,8 +68,10 @@ internal static class TaskMapping
         string reason = TaskReasons.Of(task);
         return reason.StartsWith("unhealthy container", StringComparison.Ordinal) ? "dockerexec: " + reason
             : reason.Length > 0 || !slot.Any() ? reason
-            : task.ObservedState() == TaskState.Complete && task.JobIteration is null ? "the work has ended, but only jobs complete: use --mode replicated-job"
-            : task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous
+            : task.ObservedState() == TaskState.Complete && task.JobIteration is null
+                ? "the work has ended, but only jobs complete: use --mode replicated-job"
+            : task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous
+                ? "previous task: " + previous
             : "";
     }
 }
@@ -61,37 +80,46 @@ internal static class TaskMapping
 internal static class AttachmentMapping
 {
     /// <summary>Converts the connection of a task to a network.</summary>
-    public static DockerNetworkAttachment ToDocker(NetworkAttachment stored) => new()
-    {
-        Network = ToDocker(stored.Network ?? new Network()),
-        Addresses = [.. stored.Addresses],
-    };
+    public static DockerNetworkAttachment ToDocker(NetworkAttachment stored) =>
+        new() { Network = ToDocker(stored.Network ?? new Network()), Addresses = [.. stored.Addresses] };
 
-    private static DockerAttachedNetwork ToDocker(Network network) => new DockerAttachedNetwork
-    {
-        Spec = ToDocker(network.Spec ?? new NetworkSpec(), network.IsIngress()),
-        DriverState = ValueMapping.ToDocker(network.DriverState) ?? new DockerDriver(),
-        IpamOptions = ToDocker(network.Ipam),
-    }.WithIdAndTimes(network);
+    private static DockerAttachedNetwork ToDocker(Network network) =>
+        new DockerAttachedNetwork
+        {
+            Spec = ToDocker(network.Spec ?? new NetworkSpec(), network.IsIngress()),
+            DriverState = ValueMapping.ToDocker(network.DriverState) ?? new DockerDriver(),
+            IpamOptions = ToDocker(network.Ipam),
+        }.WithIdAndTimes(network);
 
-    private static DockerAttachedNetworkSpec ToDocker(NetworkSpec spec, bool isIngress) => new()
-    {
-        Name = spec.Annotations?.Name ?? "",
-        Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
-        DriverConfiguration = ValueMapping.ToDocker(spec.DriverConfig),
-        Ipv6Enabled = spec.Ipv6Enabled,
-        Internal = spec.Internal,
-        Attachable = spec.Attachable,
-        Ingress = isIngress,
-        IpamOptions = ToDocker(spec.Ipam),
-        ConfigFrom = spec.Network.Length > 0 ? new DockerNetworkSource { Network = spec.Network } : null,
-        Scope = NetworkResourceMapping.Scope,
-    };
+    private static DockerAttachedNetworkSpec ToDocker(NetworkSpec spec, bool isIngress) =>
+        new()
+        {
+            Name = spec.Annotations?.Name ?? "",
+            Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
+            DriverConfiguration = ValueMapping.ToDocker(spec.DriverConfig),
+            Ipv6Enabled = spec.Ipv6Enabled,
+            Internal = spec.Internal,
+            Attachable = spec.Attachable,
+            Ingress = isIngress,
+            IpamOptions = ToDocker(spec.Ipam),
+            ConfigFrom = spec.Network.Length > 0 ? new DockerNetworkSource { Network = spec.Network } : null,
+            Scope = NetworkResourceMapping.Scope,
+        };
 
-    private static DockerAttachedIpam? ToDocker(IPAMOptions? stored) => stored is null ? null : new DockerAttachedIpam
-    {
-        Driver = ValueMapping.ToDocker(stored.Driver) ?? new DockerDriver(),
-        Configs = [.. stored.Configs.Select(static c =>
-            new DockerAttachedSubnet { Subnet = c.Subnet, Range = c.Range, Gateway = c.Gateway })],
-    };
+    private static DockerAttachedIpam? ToDocker(IPAMOptions? stored) =>
+        stored is null
+            ? null
+            : new DockerAttachedIpam
+            {
+                Driver = ValueMapping.ToDocker(stored.Driver) ?? new DockerDriver(),
+                Configs =
+                [
+                    .. stored.Configs.Select(static c => new DockerAttachedSubnet
+                    {
+                        Subnet = c.Subnet,
+                        Range = c.Range,
+                        Gateway = c.Gateway,
+                    }),
+                ],
+            };
 }

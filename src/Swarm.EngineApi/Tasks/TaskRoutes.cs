@@ -19,8 +19,8 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
         routes.Get("/tasks/{id}", static (r, request) => r.GetAsync(request));
     }
 
-    private async Task GetAsync(EngineRequest request) => await request.WriteAsync(
-        TaskMapping.ToDocker(await cluster.FindAsync<ClusterTask>(request, "task")));
+    private async Task GetAsync(EngineRequest request) =>
+        await request.WriteAsync(TaskMapping.ToDocker(await cluster.FindAsync<ClusterTask>(request, "task")));
 
     // Each docker command that waits for a service requests the tasks of this service five times per second.
     private async Task ListAsync(EngineRequest request)
@@ -36,15 +36,18 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
         ILookup<object, ClusterTask>? slots = mustBeUpToDate ? GetCandidates(state, services, nodes).ToLookup(GetSlot) : null;
         List<DockerTask> tasks =
         [
-            .. ClusterObjects.InOrder(GetCandidates(state, services, nodes))
-                .Where(t => (nodes.Length == 0 || nodes.Contains(t.NodeId))
+            .. ClusterObjects
+                .InOrder(GetCandidates(state, services, nodes))
+                .Where(t =>
+                    (nodes.Length == 0 || nodes.Contains(t.NodeId))
                     && filters.MatchesPrefix("id", t.Id)
                     && (!filters.Has("name") || filters.MatchesPrefix("name", ObjectNaming.GetName(t)))
                     && filters.MatchesLabels("label", t.ServiceAnnotations?.Labels)
                     && (states.Count == 0 || states.Contains(t.DesiredState))
                     && ClusterObjects.MatchesRuntime(filters, t.Spec)
                     && !IsAbandoned(state, t)
-                    && (!mustBeUpToDate || IsUpToDate(state, t)))
+                    && (!mustBeUpToDate || IsUpToDate(state, t))
+                )
                 .Select(t => TaskMapping.ToDocker(t, slots is null || t.ObservedState() == TaskState.Running ? [] : slots[GetSlot(t)])),
         ];
         await request.WriteAsync(tasks);
@@ -52,7 +55,8 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
 
     // 'docker stack rm' waits until the tasks of its services have ended. A node that is down cannot report this.
     private static bool IsAbandoned(IStoreReader state, ClusterTask task) =>
-        task is { DesiredState: TaskState.Remove, ServiceId.Length: > 0 } && state.Get<Service>(task.ServiceId) is null
+        task is { DesiredState: TaskState.Remove, ServiceId.Length: > 0 }
+        && state.Get<Service>(task.ServiceId) is null
         && state.Get<Node>(task.NodeId)?.Status?.State == NodeStatus.Types.State.Down;
 
     // In a global service, each node is a slot.
@@ -60,8 +64,8 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
 
     private static IEnumerable<ClusterTask> GetCandidates(IStoreReader state, string[] services, string[] nodes) =>
         services.Length > 0 ? services.Distinct().SelectMany(state.TasksByService)
-            : nodes.Length > 0 ? nodes.Distinct().SelectMany(state.TasksByNode)
-            : state.All<ClusterTask>();
+        : nodes.Length > 0 ? nodes.Distinct().SelectMany(state.TasksByNode)
+        : state.All<ClusterTask>();
 
     private static bool IsUpToDate(IStoreReader state, ClusterTask task) =>
         state.Get<Service>(task.ServiceId) is { } service && TaskFreshness.IsUpToDate(task, service, state.Get<Node>(task.NodeId));

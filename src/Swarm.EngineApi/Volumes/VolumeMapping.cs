@@ -92,20 +92,18 @@ internal static partial class VolumeMapping
 
         if (mode.MountVolume is { } mount)
         {
-            result.Mount = new VolumeAccessMode.Types.MountVolume
-            {
-                FsType = mount.FsType, MountFlags = { mount.MountFlags ?? [] },
-            };
+            result.Mount = new VolumeAccessMode.Types.MountVolume { FsType = mount.FsType, MountFlags = { mount.MountFlags ?? [] } };
         }
 
         return result;
     }
 
-    private static string ToText(PublishState state) => state switch
-    {
-        PublishState.PendingPublish => "pending-publish",
-        PublishState.Published => "published",
-        PublishState.PendingNodeUnpublish => "pending-node-unpublish",
-        _ => "pending-controller-unpublish",
-    };
+    private static string ToText(PublishState state) =>
+        state switch
+        {
+            PublishState.PendingPublish => "pending-publish",
+            PublishState.Published => "published",
+            PublishState.PendingNodeUnpublish => "pending-node-unpublish",
+            _ => "pending-controller-unpublish",
+        };
 }

@@ -36,19 +36,25 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         string[] warnings = [.. GetItems(local, "Warnings").Select(static w => w.GetString() ?? "")];
         var list = new DockerVolumeList
         {
-            Volumes = [.. GetItems(local, "Volumes")], Warnings = warnings.Length > 0 ? [.. warnings] : null,
+            Volumes = [.. GetItems(local, "Volumes")],
+            Warnings = warnings.Length > 0 ? [.. warnings] : null,
         };
         if (HasClusterVolumes(request))
         {
             try
             {
                 IEnumerable<Volume> volumes = (await cluster.ReadAsync(request)).All<Volume>();
-                list.Volumes.AddRange(ClusterObjects.InOrder(volumes)
-                    .Where(v => filters.Matches("driver", v.Spec?.Driver?.Name ?? "")
-                        && filters.MatchesLabels("label", v.Spec?.Annotations?.Labels)
-                        && filters.MatchesPattern("name", ObjectNaming.GetName(v))
-                        && (isUnused is null || isUnused == (v.PublishStatus.Count == 0)))
-                    .Select(static v => EngineJson.ToElement(VolumeMapping.ToDocker(v))));
+                list.Volumes.AddRange(
+                    ClusterObjects
+                        .InOrder(volumes)
+                        .Where(v =>
+                            filters.Matches("driver", v.Spec?.Driver?.Name ?? "")
+                            && filters.MatchesLabels("label", v.Spec?.Annotations?.Labels)
+                            && filters.MatchesPattern("name", ObjectNaming.GetName(v))
+                            && (isUnused is null || isUnused == (v.PublishStatus.Count == 0))
+                        )
+                        .Select(static v => EngineJson.ToElement(VolumeMapping.ToDocker(v)))
+                );
             }
             catch (SwarmException e)
             {
@@ -82,7 +88,9 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         }
 
         CreateVolumeResponse created = await cluster.Control.CreateVolumeAsync(
-            new CreateVolumeRequest { Spec = VolumeMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
+            new CreateVolumeRequest { Spec = VolumeMapping.ToSpec(sent) },
+            cancellationToken: request.Aborted
+        );
         await request.WriteAsync(VolumeMapping.ToDocker(created.Volume), StatusCodes.Status201Created);
     }
 
@@ -103,7 +111,14 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         }
 
         await cluster.Control.UpdateVolumeAsync(
-            new UpdateVolumeRequest { VolumeId = volume.Id, VolumeVersion = version, Spec = spec }, cancellationToken: request.Aborted);
+            new UpdateVolumeRequest
+            {
+                VolumeId = volume.Id,
+                VolumeVersion = version,
+                Spec = spec,
+            },
+            cancellationToken: request.Aborted
+        );
         await request.WriteEmptyAsync();
     }
 
@@ -113,15 +128,20 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         if (await FindAsync(request) is { } volume)
         {
             // An engine that does not respond can have a volume with this name, which has priority.
-            if (volume.Id != request.Path("name") && engine.IsConfigured
-                && !await engine.IsMissingAsync(GetEnginePath(request), request.Aborted))
+            if (
+                volume.Id != request.Path("name")
+                && engine.IsConfigured
+                && !await engine.IsMissingAsync(GetEnginePath(request), request.Aborted)
+            )
             {
                 await ForwardAsync(request, mayBeMissing: force);
                 return;
             }
 
             await cluster.Control.RemoveVolumeAsync(
-                new RemoveVolumeRequest { VolumeId = volume.Id, Force = force }, cancellationToken: request.Aborted);
+                new RemoveVolumeRequest { VolumeId = volume.Id, Force = force },
+                cancellationToken: request.Aborted
+            );
             await request.WriteEmptyAsync(StatusCodes.Status204NoContent);
         }
         else if (force && !engine.IsConfigured)

@@ -29,17 +29,23 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
 
     private string FirstNodeName => options.FirstNode.Length > 0 ? $"node '{options.FirstNode}'" : "another node";
 
-    private string NoTokenReason => dependencies.JoinTokens is JoinFile file
-        ? $"there is no join token in {file.FullPath} yet"
-            + (options.FirstNode.Length > 0 ? "" : $". If this node must create the cluster, set SwarmNodeOptions.FirstNode to '{_name}'")
-        : "there is no join token yet";
+    private string NoTokenReason =>
+        dependencies.JoinTokens is JoinFile file
+            ? $"there is no join token in {file.FullPath} yet"
+                + (
+                    options.FirstNode.Length > 0
+                        ? ""
+                        : $". If this node must create the cluster, set SwarmNodeOptions.FirstNode to '{_name}'"
+                )
+            : "there is no join token yet";
 
-    private string NoManagerReason => dependencies.Discovery switch
-    {
-        JoinFile file => $"there is no manager in {file.FullPath} yet",
-        DnsManagerDiscovery dns => $"the DNS name {dns.Name} has no address yet",
-        _ => "no manager is known yet",
-    };
+    private string NoManagerReason =>
+        dependencies.Discovery switch
+        {
+            JoinFile file => $"there is no manager in {file.FullPath} yet",
+            DnsManagerDiscovery dns => $"the DNS name {dns.Name} has no address yet",
+            _ => "no manager is known yet",
+        };
 
     private static SwarmException Rejected(string message) => new(SwarmErrorCode.FailedPrecondition, message);
 
@@ -50,7 +56,8 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "this node has no source for the join token. Set SwarmNodeOptions.JoinFile or JoinToken, or call UseJoinTokens(…).");
+                "this node has no source for the join token. Set SwarmNodeOptions.JoinFile or JoinToken, or call UseJoinTokens(…)."
+            );
         }
 
         if (options.JoinAddress.Length == 0 && dependencies.Discovery is null)
@@ -58,7 +65,8 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 "this node has no source for the addresses of the managers. "
-                + "Set SwarmNodeOptions.JoinFile or JoinAddress, or call UseManagers(…) or UseManagersFromDns(…).");
+                    + "Set SwarmNodeOptions.JoinFile or JoinAddress, or call UseManagers(…) or UseManagersFromDns(…)."
+            );
         }
     }
 
@@ -69,16 +77,18 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         {
             throw Rejected(
                 $"this node '{_name}' created cluster {known.Organization}, but FirstNode is '{options.FirstNode}'. "
-                + "This would lead to two clusters. "
-                + $"Set FirstNode to '{_name}' again, or empty the state directory of this node so that it joins.");
+                    + "This would lead to two clusters. "
+                    + $"Set FirstNode to '{_name}' again, or empty the state directory of this node so that it joins."
+            );
         }
 
         if (IsFirst && dependencies.Identity.LoadClusterMarker() is { } marker && marker.ClusterId != known.Organization)
         {
             throw Rejected(
                 $"the state directory belongs to cluster {known.Organization}, "
-                + $"but this node created cluster {marker.ClusterId} (see {marker.Location}). "
-                + "Use the state directory of this node, or delete that file.");
+                    + $"but this node created cluster {marker.ClusterId} (see {marker.Location}). "
+                    + "Use the state directory of this node, or delete that file."
+            );
         }
     }
 
@@ -93,9 +103,12 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         string? manager = await FindManagerAsync(cancellationToken);
         if (manager is not null)
         {
-            return token is not null ? true : throw Rejected(
-                $"a manager responds at {manager}. So node '{_name}' has already created the cluster, {Lost}. "
-                    + "So that it joins again, set SwarmNodeOptions.JoinToken.");
+            return token is not null
+                ? true
+                : throw Rejected(
+                    $"a manager responds at {manager}. So node '{_name}' has already created the cluster, {Lost}. "
+                        + "So that it joins again, set SwarmNodeOptions.JoinToken."
+                );
         }
 
         if (dependencies.Identity.LoadClusterMarker() is { } marker)
@@ -103,12 +116,16 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
             throw Rejected(
                 $"this node already created cluster {marker.ClusterId}, {Lost}. {Restore}. "
                     + $"Or, for a new cluster, empty the other state directories and delete {marker.Location}"
-                    + (token is null ? "." : $" and the join token ({token})."));
+                    + (token is null ? "." : $" and the join token ({token}).")
+            );
         }
 
-        return token is null ? false : throw Rejected(
-            $"there is already a join token ({token}). So node '{_name}' has already created the cluster, {Lost}. {Restore}. "
-                + "Or, for a new cluster, empty the other state directories and delete the token.");
+        return token is null
+            ? false
+            : throw Rejected(
+                $"there is already a join token ({token}). So node '{_name}' has already created the cluster, {Lost}. {Restore}. "
+                    + "Or, for a new cluster, empty the other state directories and delete the token."
+            );
     }
 
     private async Task<string?> FindManagerAsync(CancellationToken cancellationToken)
@@ -148,16 +165,21 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         }
 
         return dependencies.JoinTokens is not { } tokens || await tokens.GetTokenAsync(cancellationToken) is null ? null
-            : tokens is JoinFile file ? file.FullPath : "from the provider of join tokens";
+            : tokens is JoinFile file ? file.FullPath
+            : "from the provider of join tokens";
     }
 
     private async Task<bool> IsReachableAsync(string address, CancellationToken cancellationToken)
     {
         try
         {
-            await using IRpcConnection connection = dependencies.Transport.CreateConnector(RpcTrust.Unverified)
+            await using IRpcConnection connection = dependencies
+                .Transport.CreateConnector(RpcTrust.Unverified)
                 .Connect(address, SwarmRoleNames.CertificateAuthority);
-            var call = new CallOptions(deadline: dependencies.Mailboxes.Time.GetUtcNow().UtcDateTime + ProbeTimeout, cancellationToken: cancellationToken);
+            var call = new CallOptions(
+                deadline: dependencies.Mailboxes.Time.GetUtcNow().UtcDateTime + ProbeTimeout,
+                cancellationToken: cancellationToken
+            );
             await new CA.CAClient(connection.Invoker).GetRootCACertificateAsync(new GetRootCACertificateRequest(), call);
             return true;
         }
@@ -190,7 +212,8 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         {
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
-                $"node '{_name}' waited {options.ClusterTimeout.TotalSeconds:0} s for the cluster of {FirstNodeName}: " + _waitReason);
+                $"node '{_name}' waited {options.ClusterTimeout.TotalSeconds:0} s for the cluster of {FirstNodeName}: " + _waitReason
+            );
         }
     }
 
@@ -211,7 +234,12 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
                 return null;
             }
 
-            var join = new JoinOptions { Token = token, Availability = options.Availability, MaxTries = Math.Max(2, found.Count) };
+            var join = new JoinOptions
+            {
+                Token = token,
+                Availability = options.Availability,
+                MaxTries = Math.Max(2, found.Count),
+            };
             return await context.JoinAsync(found, join, cancellationToken);
         }
         catch (SwarmException e) when (IsRetryable(e.Code, configuredToken is null))
@@ -222,12 +250,13 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
     }
 
     // A token from a provider can belong to an earlier cluster, until the first node has written the new token.
-    private static bool IsRetryable(SwarmErrorCode code, bool tokenMayChange) => code switch
-    {
-        SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded or SwarmErrorCode.Aborted or SwarmErrorCode.NotLeader => true,
-        SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated or SwarmErrorCode.FailedPrecondition => tokenMayChange,
-        _ => false,
-    };
+    private static bool IsRetryable(SwarmErrorCode code, bool tokenMayChange) =>
+        code switch
+        {
+            SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded or SwarmErrorCode.Aborted or SwarmErrorCode.NotLeader => true,
+            SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated or SwarmErrorCode.FailedPrecondition => tokenMayChange,
+            _ => false,
+        };
 
     private void SetWaitReason(string what)
     {

@@ -23,7 +23,14 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
     /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
     public PeerStateResponse State =>
-        new() { Id = id, Address = address, Peers = { Peers }, IsAgreed = _agreed.Count > 0, CreatorId = _creatorId };
+        new()
+        {
+            Id = id,
+            Address = address,
+            Peers = { Peers },
+            IsAgreed = _agreed.Count > 0,
+            CreatorId = _creatorId,
+        };
 
     private IReadOnlyList<string> Peers => _agreed.Count > 0 ? _agreed : _found;
 
@@ -48,8 +55,11 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         }
 
         // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
-        if (_agreed.Count == 0 && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
-            is { State: { } earlier })
+        if (
+            _agreed.Count == 0
+            && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
+                is { State: { } earlier }
+        )
         {
             return new FirstStartStep.Agree(_agreed = [.. earlier.Peers]);
         }
@@ -64,7 +74,9 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         {
             // The creator stops responding before it starts its manager.
             return _creatorId.Length > 0 && missing is [{ IsMistake: false } creator] && creator.Address == _agreed[0]
-                ? new FirstStartStep.Wait($"{creator.Address} creates the cluster, and does not respond yet. If this continues, check that it runs")
+                ? new FirstStartStep.Wait(
+                    $"{creator.Address} creates the cluster, and does not respond yet. If this continues, check that it runs"
+                )
                 : WaitFor(missing);
         }
 
@@ -89,9 +101,10 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         return confirmedBefore?.SequenceEqual(_confirmed) == true ? new FirstStartStep.Create() : new FirstStartStep.Repeat();
     }
 
-    private string HowToChangePeers => _agreed.Count == 0 || _agreed.SequenceEqual(_found)
-        ? "Check SwarmNodeOptions.Peers on all machines"
-        : "This node has agreed to this list. For a new cluster with other peers, stop all nodes and empty their state directories";
+    private string HowToChangePeers =>
+        _agreed.Count == 0 || _agreed.SequenceEqual(_found)
+            ? "Check SwarmNodeOptions.Peers on all machines"
+            : "This node has agreed to this list. For a new cluster with other peers, stop all nodes and empty their state directories";
 
     private static string Show(IEnumerable<string> addresses) => string.Join(", ", addresses);
 
@@ -102,7 +115,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new FirstStartStep.Wait(
                 $"the peers belong to different clusters: {Show(managers.Select(static m => $"{m.Address} to {m.State!.ClusterId}"))}. "
                     + "Keep one cluster, and empty the state directories of the other nodes",
-                IsMistake: true);
+                IsMistake: true
+            );
         }
 
         return Array.FindAll(managers, static m => m.State!.JoinToken.Length > 0) is { Length: > 0 } ready
@@ -110,18 +124,33 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting");
     }
 
-    private FirstStartStep.Wait WaitFor(PeerReply[] missing) => new(
-        $"missing peers: {Show(missing.Select(static r => r.Address))}. A new cluster needs all peers, and an existing cluster needs a manager. "
-            + string.Join(' ', missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}."))
-            + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
-        missing.Any(static r => r.IsMistake));
+    private FirstStartStep.Wait WaitFor(PeerReply[] missing) =>
+        new(
+            $"missing peers: {Show(missing.Select(static r => r.Address))}. A new cluster needs all peers, and an existing cluster needs a manager. "
+                + string.Join(
+                    ' ',
+                    missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}.")
+                )
+                + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
+            missing.Any(static r => r.IsMistake)
+        );
 
     private PeerReply Check(PeerReply reply) =>
         reply.State is not { } state ? reply
         : state.Address != reply.Address
-            ? new(reply.Address, null, $"the node {state.Address} responds at this address. Check the addresses of the machines", IsMistake: true)
+            ? new(
+                reply.Address,
+                null,
+                $"the node {state.Address} responds at this address. Check the addresses of the machines",
+                IsMistake: true
+            )
         : !state.Peers.SequenceEqual(Peers)
-            ? new(reply.Address, null, $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines", IsMistake: true)
+            ? new(
+                reply.Address,
+                null,
+                $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines",
+                IsMistake: true
+            )
         : reply;
 }
 

@@ -28,8 +28,9 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
 
     // A false server receives a proof, and can test guesses with it. The iterations make each guess expensive.
-    private readonly Lazy<byte[]> _key = new(
-        () => Rfc2898DeriveBytes.Pbkdf2(secret, "swarm.ext.v1.Formation"u8, KeyIterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes));
+    private readonly Lazy<byte[]> _key = new(() =>
+        Rfc2898DeriveBytes.Pbkdf2(secret, "swarm.ext.v1.Formation"u8, KeyIterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes)
+    );
 
     /// <summary>Creates the service for other peers.</summary>
     /// <param name="credentials">The credentials of the server.</param>
@@ -62,16 +63,24 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
 
             ByteString nonce = ByteString.CopyFrom(issuer.CreateTokenSecret());
             await using IRpcConnection verified = Connect(RpcTrust.RootOnly(root), peer);
-            PeerStateResponse state = await new Formation.FormationClient(verified.Invoker)
-                .GetStateAsync(new PeerStateRequest { Nonce = nonce, Proof = Prove(Caller, root, nonce) }, call);
+            PeerStateResponse state = await new Formation.FormationClient(verified.Invoker).GetStateAsync(
+                new PeerStateRequest { Nonce = nonce, Proof = Prove(Caller, root, nonce) },
+                call
+            );
             if (!IsProof(state.Proof, Server, root, nonce))
             {
                 return new PeerReply(peer, null, OtherSecret, IsMistake: true);
             }
 
             TimeSpan difference = (state.Time.ToDateTimeOffset() - time.GetUtcNow()).Duration();
-            return difference <= MaxClockDifference ? new PeerReply(peer, state) : new PeerReply(
-                peer, null, $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks", IsMistake: true);
+            return difference <= MaxClockDifference
+                ? new PeerReply(peer, state)
+                : new PeerReply(
+                    peer,
+                    null,
+                    $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks",
+                    IsMistake: true
+                );
         }
         catch (RpcException e)
         {
@@ -84,17 +93,19 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     }
 
     // The text can come from a stranger.
-    private static PeerReply Explain(string peer, SwarmException error) => new(
-        peer,
-        null,
-        error.Code switch
-        {
-            SwarmErrorCode.PermissionDenied => OtherSecret,
-            SwarmErrorCode.Unimplemented => "it is becoming a manager, or it runs without SwarmNodeOptions.Peers",
-            SwarmErrorCode.DeadlineExceeded => "no response in time",
-            _ => error.Message[..Math.Min(error.Message.Length, MaxProblemLength)].ReplaceLineEndings(" ").TrimEnd('.'),
-        },
-        IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated);
+    private static PeerReply Explain(string peer, SwarmException error) =>
+        new(
+            peer,
+            null,
+            error.Code switch
+            {
+                SwarmErrorCode.PermissionDenied => OtherSecret,
+                SwarmErrorCode.Unimplemented => "it is becoming a manager, or it runs without SwarmNodeOptions.Peers",
+                SwarmErrorCode.DeadlineExceeded => "no response in time",
+                _ => error.Message[..Math.Min(error.Message.Length, MaxProblemLength)].ReplaceLineEndings(" ").TrimEnd('.'),
+            },
+            IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated
+        );
 
     private IRpcConnection Connect(RpcTrust trust, string peer) =>
         transport.CreateConnector(trust).Connect(peer, SwarmRoleNames.CertificateAuthority);
@@ -108,8 +119,12 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private bool IsProof(ByteString proof, byte side, ByteString root, ByteString nonce) =>
         CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, nonce).Span);
 
-    private sealed class FormationService(FormationCalls calls, NodeCredentialsSource credentials, Func<PeerStateResponse> getState, TimeProvider time)
-        : Formation.FormationBase
+    private sealed class FormationService(
+        FormationCalls calls,
+        NodeCredentialsSource credentials,
+        Func<PeerStateResponse> getState,
+        TimeProvider time
+    ) : Formation.FormationBase
     {
         public override Task<PeerRootResponse> GetRoot(PeerRootRequest request, ServerCallContext context) =>
             Task.FromResult(new PeerRootResponse { Root = credentials.Current!.RootPem });

@@ -21,7 +21,8 @@ internal sealed class JoinPublishing(SwarmManager manager, IJoinTokenPublisher p
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
     private string _published = "";
     private string _problem = "";
 

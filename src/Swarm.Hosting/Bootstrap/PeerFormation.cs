@@ -24,7 +24,12 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
 
-    private readonly FormationCalls _calls = new(context.Options.Secret!.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
+    private readonly FormationCalls _calls = new(
+        context.Options.Secret!.Trim(),
+        context.Dependencies.Transport,
+        context.Dependencies.Issuer,
+        context.Time
+    );
     private volatile PeerStateResponse _state = new();
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
@@ -74,7 +79,10 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(SwarmErrorCode.DeadlineExceeded, $"the node waited {timeout.TotalSeconds:0} s for its cluster: {context.WaitReason}");
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the node waited {timeout.TotalSeconds:0} s for its cluster: {context.WaitReason}"
+            );
         }
     }
 
@@ -82,11 +90,13 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     public ServerServiceDefinition Serve(SwarmManager manager)
     {
         NodeCredentialsSource credentials = context.Credentials;
-        return _calls.Serve(credentials, () => new PeerStateResponse
-        {
-            ClusterId = credentials.Current!.Organization,
-            JoinToken = manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
-        });
+        return _calls.Serve(credentials, () =>
+            new PeerStateResponse
+            {
+                ClusterId = credentials.Current!.Organization,
+                JoinToken = manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
+            }
+        );
     }
 
     /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
@@ -130,10 +140,12 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
             IReadOnlyList<string> all = await list.GetAllAsync(cancellationToken);
             Report(
-                all.Count == 0 ? $"the DNS name {list.DnsName} has no address. Check SwarmNodeOptions.Peers"
+                all.Count == 0
+                    ? $"the DNS name {list.DnsName} has no address. Check SwarmNodeOptions.Peers"
                     : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
                         + "Add it to SwarmNodeOptions.Peers, or set Advertise to its entry",
-                isMistake: true);
+                isMistake: true
+            );
             await Task.Delay(RoundDelay, context.Time, cancellationToken);
         }
     }
@@ -174,11 +186,13 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         while (true)
         {
             IReadOnlyList<PeerReply> replies = await _calls.AskAsync(machine.BeginRound(found), cancellationToken);
-            FirstStartStep step = list.DnsName is { } name && found.Count < MinDnsPeers && !replies.Any(static r => r.State?.ClusterId.Length > 0)
-                ? new FirstStartStep.Wait(
-                    $"a new cluster needs {MinDnsPeers} addresses of the DNS name {name}, but it has {found.Count}. "
-                        + "Start more machines, or list them in SwarmNodeOptions.Peers. One machine alone needs neither Peers nor Secret")
-                : machine.EndRound(replies);
+            FirstStartStep step =
+                list.DnsName is { } name && found.Count < MinDnsPeers && !replies.Any(static r => r.State?.ClusterId.Length > 0)
+                    ? new FirstStartStep.Wait(
+                        $"a new cluster needs {MinDnsPeers} addresses of the DNS name {name}, but it has {found.Count}. "
+                            + "Start more machines, or list them in SwarmNodeOptions.Peers. One machine alone needs neither Peers nor Secret"
+                    )
+                    : machine.EndRound(replies);
             switch (step)
             {
                 case FirstStartStep.Join or FirstStartStep.Create:
@@ -204,7 +218,8 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         DateTimeOffset now = context.Time.GetUtcNow();
         string id = Dependencies.Ids.NewId();
         var credentials = new NodeCredentialsSource(
-            ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now));
+            ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now)
+        );
         var options = new RpcServerOptions
         {
             RemoteAddress = context.Options.Listen,

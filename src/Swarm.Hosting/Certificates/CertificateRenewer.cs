@@ -23,7 +23,8 @@ internal sealed class CertificateRenewer(
     SeededRandom random,
     Func<IReadOnlyList<string>> managers,
     ILogger logger,
-    NodeTelemetry? telemetry = null)
+    NodeTelemetry? telemetry = null
+)
 {
     private ITimer? _timer;
     private CancellationToken _stopping;
@@ -115,14 +116,16 @@ internal sealed class CertificateRenewer(
     {
         NodeCredentials current = credentials.Current!;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
-        TimeSpan wait = _failures > 0
-            ? RenewalSchedule.RetryAfter(_failures)
-            : RenewalSchedule.Next(current.NotBefore, current.NotAfter, random) - now;
+        TimeSpan wait =
+            _failures > 0 ? RenewalSchedule.RetryAfter(_failures) : RenewalSchedule.Next(current.NotBefore, current.NotAfter, random) - now;
 
         // Timers support at most 49 days. A longer delay is divided into steps.
         TimeSpan step = TimeSpan.FromDays(30);
         bool isLastStep = wait <= step;
-        wait = wait < TimeSpan.Zero ? TimeSpan.Zero : isLastStep ? wait : step;
+        wait =
+            wait < TimeSpan.Zero ? TimeSpan.Zero
+            : isLastStep ? wait
+            : step;
         _timer?.Dispose();
         _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(isLastStep ? Renew : Schedule), null, wait, Timeout.InfiniteTimeSpan);
     }
@@ -144,8 +147,7 @@ internal sealed class CertificateRenewer(
         try
         {
             using System.Diagnostics.Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.certificate.renew");
-            NodeCredentials renewed = await enroller.RenewAsync(
-                Pick, credentials, new JoinOptions(), _stopping);
+            NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, new JoinOptions(), _stopping);
             if (IsOutdated(renewed))
             {
                 _renewalRequested = true;

@@ -10,7 +10,8 @@ namespace Swarm.Hosting;
 /// is none, the calls fail. Calls are thread-safe. The other members are used in the node's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connection.
-internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> own, KnownManagers managers, NodeTelemetry telemetry) : CallInvoker
+internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> own, KnownManagers managers, NodeTelemetry telemetry)
+    : CallInvoker
 #pragma warning restore CA1001
 {
     private volatile ClusterConnection? _others;
@@ -22,30 +23,45 @@ internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> 
     public ValueTask CloseAsync() => Interlocked.Exchange(ref _others, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
-        Require().BlockingUnaryCall(method, host, options, request);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => Require().BlockingUnaryCall(method, host, options, request);
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
-        Require().AsyncUnaryCall(method, host, options, request);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => Require().AsyncUnaryCall(method, host, options, request);
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
-        Require().AsyncServerStreamingCall(method, host, options, request);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => Require().AsyncServerStreamingCall(method, host, options, request);
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
-        Require().AsyncClientStreamingCall(method, host, options);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => Require().AsyncClientStreamingCall(method, host, options);
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
-        Require().AsyncDuplexStreamingCall(method, host, options);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => Require().AsyncDuplexStreamingCall(method, host, options);
 
     // The other managers accept the calls of a worker only if the cluster allows them.
-    private CallInvoker Require() => own()
+    private CallInvoker Require() =>
+        own()
         ?? (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 ? _others?.Invoker : null)
         ?? throw new SwarmException(
             SwarmErrorCode.Unavailable,
             "the node is not running, so it cannot send requests to the cluster. Start the host first, or wait for ApplicationStarted. "
-                + "If the host is stopping, end the program without more requests");
+                + "If the host is stopping, end the program without more requests"
+        );
 }

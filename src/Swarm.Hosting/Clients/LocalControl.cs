@@ -23,7 +23,12 @@ internal sealed class LocalControl : IAsyncDisposable
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { PassesObjects = true });
         InMemoryHost host = network.AddHost("in-process", mailboxes.Create("in-process/client"));
         _listener = host.Listen(
-            Address, manager.LocalServices, credentials, mailboxes.Create("in-process/control"), new InMemoryListenOptions { IsLocal = true });
+            Address,
+            manager.LocalServices,
+            credentials,
+            mailboxes.Create("in-process/control"),
+            new InMemoryListenOptions { IsLocal = true }
+        );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Address, SwarmRoleNames.Manager);
     }
 

@@ -41,10 +41,13 @@ internal sealed class DnsManagerDiscovery : IManagerDiscovery
             string port = _port.ToString(CultureInfo.InvariantCulture);
 
             // Resolvers return addresses in random order. Sort them, so that repeated calls return the same result.
-            return [.. found
-                .Select(a => a.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{a}]:{port}" : $"{a}:{port}")
-                .Distinct(StringComparer.Ordinal)
-                .Order(StringComparer.Ordinal)];
+            return
+            [
+                .. found
+                    .Select(a => a.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{a}]:{port}" : $"{a}:{port}")
+                    .Distinct(StringComparer.Ordinal)
+                    .Order(StringComparer.Ordinal),
+            ];
         }
         catch (SocketException e) when (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData)
         {
@@ -52,8 +55,11 @@ internal sealed class DnsManagerDiscovery : IManagerDiscovery
         }
         catch (SocketException e)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot resolve the DNS name of the managers, {Name}: "
-                + $"{e.Message.TrimEnd('.')}", e);
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"cannot resolve the DNS name of the managers, {Name}: " + $"{e.Message.TrimEnd('.')}",
+                e
+            );
         }
     }
 }

@@ -62,8 +62,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     }
 
     /// <summary>Sets the managers without saving them.</summary>
-    public void Set(IReadOnlyList<string> others) =>
-        (_others, _addresses) = (others, ImmutableSortedDictionary<string, string>.Empty);
+    public void Set(IReadOnlyList<string> others) => (_others, _addresses) = (others, ImmutableSortedDictionary<string, string>.Empty);
 
     /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
@@ -72,7 +71,8 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         if (peers.Length > 0)
         {
             Save([.. peers.Select(static p => p.Addr)]);
-            _addresses = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal)
+            _addresses = ImmutableSortedDictionary
+                .Create<string, string>(StringComparer.Ordinal)
                 .SetItems(peers.Select(static p => KeyValuePair.Create(p.NodeId, p.Addr)));
 
             // This list is needed when this node is no longer a manager. It is sent again only after a change.

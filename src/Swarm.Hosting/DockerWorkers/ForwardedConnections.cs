@@ -17,7 +17,8 @@ internal sealed class ForwardedConnections(
     WorkerIntroductionOptions options,
     Func<IPAddress, CancellationToken, Task<IReadOnlyList<IPAddress>?>> open,
     Func<IPAddress, Task> close,
-    CancellationToken stopping)
+    CancellationToken stopping
+)
 {
     private const int BufferBytes = 64 * 1024;
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
@@ -39,8 +40,8 @@ internal sealed class ForwardedConnections(
             {
                 return;
             }
-            catch (SocketException e) when (
-                e.SocketErrorCode is SocketError.OperationAborted or SocketError.Interrupted or SocketError.InvalidArgument)
+            catch (SocketException e)
+                when (e.SocketErrorCode is SocketError.OperationAborted or SocketError.Interrupted or SocketError.InvalidArgument)
             {
                 return;
             }
@@ -168,7 +169,7 @@ internal sealed class ForwardedConnections(
         try
         {
             long total = 0;
-            for (int read; (read = await from.ReceiveAsync(buffer.AsMemory(), cancellationToken)) > 0;)
+            for (int read; (read = await from.ReceiveAsync(buffer.AsMemory(), cancellationToken)) > 0; )
             {
                 total += read;
                 if (total > options.MaxBytes)
@@ -176,7 +177,7 @@ internal sealed class ForwardedConnections(
                     throw new IOException($"more than {options.MaxBytes} bytes");
                 }
 
-                for (int sent = 0; sent < read;)
+                for (int sent = 0; sent < read; )
                 {
                     sent += await to.SendAsync(buffer.AsMemory(sent, read - sent), cancellationToken);
                 }

@@ -48,13 +48,23 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     /// <param name="seed">Seed for the random order of the workers.</param>
     /// <param name="logger">Receives the events.</param>
     public WorkerIntroducer(
-        WorkerIntroductionOptions options, StoreWriter writer, Mailbox mailbox, IPAddress address, ulong seed, ILogger logger)
+        WorkerIntroductionOptions options,
+        StoreWriter writer,
+        Mailbox mailbox,
+        IPAddress address,
+        ulong seed,
+        ILogger logger
+    )
     {
         (_options, _writer, _mailbox, _address, _logger) = (options, writer, mailbox, address, logger);
         _core = new WorkerIntroduction(options, seed);
         _connections = new ForwardedConnections(options, OpenAsync, CloseAsync, _stopping.Token);
         _timer = mailbox.Time.CreateTimer(
-            static state => ((WorkerIntroducer)state!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((WorkerIntroducer)state!).OnTimer(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>
@@ -72,7 +82,13 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         }
 
         var introducer = new WorkerIntroducer(
-            options, manager.Writer, context.Dependencies.Mailboxes.Create("introduction"), listen, context.Dependencies.Seed, context.Logger);
+            options,
+            manager.Writer,
+            context.Dependencies.Mailboxes.Create("introduction"),
+            listen,
+            context.Dependencies.Seed,
+            context.Logger
+        );
         introducer.Start();
         return introducer;
     }
@@ -99,9 +115,13 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     {
         try
         {
-            return [.. NetworkInterface.GetAllNetworkInterfaces()
-                .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
-                .Select(static a => a.Address)];
+            return
+            [
+                .. NetworkInterface
+                    .GetAllNetworkInterfaces()
+                    .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
+                    .Select(static a => a.Address),
+            ];
         }
         catch (NetworkInformationException)
         {
@@ -171,14 +191,15 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         _timer.Change(delay, Timeout.InfiniteTimeSpan);
     }
 
-    private void OnTimer() => _mailbox.Post(() =>
-    {
-        _isTimerSet = false;
-        if (_core.MustListen && _listener is null && !_stopping.IsCancellationRequested)
+    private void OnTimer() =>
+        _mailbox.Post(() =>
         {
-            OpenListener();
-        }
-    });
+            _isTimerSet = false;
+            if (_core.MustListen && _listener is null && !_stopping.IsCancellationRequested)
+            {
+                OpenListener();
+            }
+        });
 
     private void OpenListener()
     {
@@ -250,27 +271,37 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         }
     }
 
-    private Task CloseAsync(IPAddress caller) => _mailbox.InvokeAsync(() =>
-    {
-        _core.Close(caller);
-        return true;
-    });
+    private Task CloseAsync(IPAddress caller) =>
+        _mailbox.InvokeAsync(() =>
+        {
+            _core.Close(caller);
+            return true;
+        });
 }
 
 /// <summary>The log messages about the introduction of Docker Engines. Event ids and names do not change.</summary>
 internal static partial class WorkerIntroducerLog
 {
-    [LoggerMessage(EventId = 60, Level = LogLevel.Information,
-        Message = "this manager introduces the Docker Engines of the cluster to each other, on port {Port}")]
+    [LoggerMessage(
+        EventId = 60,
+        Level = LogLevel.Information,
+        Message = "this manager introduces the Docker Engines of the cluster to each other, on port {Port}"
+    )]
     public static partial void Listens(ILogger logger, int port);
 
-    [LoggerMessage(EventId = 61, Level = LogLevel.Information,
-        Message = "this manager no longer listens on port {Port}: a worker on this machine needs the port, or the cluster has no Docker Engines")]
+    [LoggerMessage(
+        EventId = 61,
+        Level = LogLevel.Information,
+        Message = "this manager no longer listens on port {Port}: a worker on this machine needs the port, or the cluster has no Docker Engines"
+    )]
     public static partial void Closed(ILogger logger, int port);
 
-    [LoggerMessage(EventId = 62, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 62,
+        Level = LogLevel.Warning,
         Message = "cannot listen on port {Port} to introduce Docker Engines to each other: {Reason}. Their networks work only if another "
             + "manager can do it. If a Docker Engine of another swarm uses the port, set SwarmManagerOptions.WorkerIntroduction.IsEnabled "
-            + "to false. This manager tries again every 10 s")]
+            + "to false. This manager tries again every 10 s"
+    )]
     public static partial void CannotListen(ILogger logger, int port, string reason);
 }

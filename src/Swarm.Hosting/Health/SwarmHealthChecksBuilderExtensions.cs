@@ -20,7 +20,11 @@ public static class SwarmHealthChecksBuilderExtensions
     /// <param name="tags">The tags with which endpoints select health checks, for example "ready".</param>
     /// <returns>The builder.</returns>
     public static IHealthChecksBuilder AddSwarmNode(
-        this IHealthChecksBuilder builder, string name = "swarm", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
+        this IHealthChecksBuilder builder,
+        string name = "swarm",
+        HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.PostConfigure<HealthCheckOptions>(options =>
@@ -31,15 +35,23 @@ public static class SwarmHealthChecksBuilderExtensions
                 options.ResponseWriter = (http, report) => WriteAsync(http.Response, report, name);
             }
         });
-        return builder.Add(new HealthCheckRegistration(
-            name, services => new SwarmNodeHealthCheck(services.GetRequiredService<SwarmNode>()), failureStatus, tags));
+        return builder.Add(
+            new HealthCheckRegistration(
+                name,
+                services => new SwarmNodeHealthCheck(services.GetRequiredService<SwarmNode>()),
+                failureStatus,
+                tags
+            )
+        );
     }
 
     private static Task WriteAsync(HttpResponse response, HealthReport report, string name)
     {
         response.ContentType = "text/plain";
-        return response.WriteAsync(report.Entries.TryGetValue(name, out HealthReportEntry node) && node.Status != HealthStatus.Healthy
-            ? $"{report.Status}\n{node.Description}\n"
-            : report.Status.ToString());
+        return response.WriteAsync(
+            report.Entries.TryGetValue(name, out HealthReportEntry node) && node.Status != HealthStatus.Healthy
+                ? $"{report.Status}\n{node.Description}\n"
+                : report.Status.ToString()
+        );
     }
 }

@@ -29,10 +29,14 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
     {
         string[] failures = [.. Failures(status)];
         string[] warnings = [.. Warnings(status)];
-        string description = failures.Length + warnings.Length == 0
-            ? $"session with the manager at {status.SessionManager}"
-            : string.Join("; ", failures.Concat(warnings));
-        HealthStatus health = failures.Length > 0 ? failure : warnings.Length > 0 ? HealthStatus.Degraded : HealthStatus.Healthy;
+        string description =
+            failures.Length + warnings.Length == 0
+                ? $"session with the manager at {status.SessionManager}"
+                : string.Join("; ", failures.Concat(warnings));
+        HealthStatus health =
+            failures.Length > 0 ? failure
+            : warnings.Length > 0 ? HealthStatus.Degraded
+            : HealthStatus.Healthy;
         return new HealthCheckResult(health, description, data: Data(status));
     }
 
@@ -41,8 +45,8 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.Phase != SwarmNodePhase.Running)
         {
             yield return status.StateReason.Length == 0 ? $"the node is not running: {status.Phase}"
-                : status.Phase == SwarmNodePhase.Starting ? status.StateReason
-                : $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
+            : status.Phase == SwarmNodePhase.Starting ? status.StateReason
+            : $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
             yield break;
         }
 
@@ -69,8 +73,12 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
     private static IEnumerable<string> Warnings(SwarmNodeStatus status)
     {
-        if (status.CertificateRemaining is { } rest && !IsExpired(status)
-            && status.CertificateProblem.Length > 0 && rest < status.CertificateLifetime * RenewalWarningFraction)
+        if (
+            status.CertificateRemaining is { } rest
+            && !IsExpired(status)
+            && status.CertificateProblem.Length > 0
+            && rest < status.CertificateLifetime * RenewalWarningFraction
+        )
         {
             yield return $"the node's certificate expires in {RoundToSeconds(rest)} and could not be renewed{FormatReason(status.CertificateProblem)}";
         }
@@ -105,7 +113,10 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             ["cluster"] = status.ClusterId,
             ["role"] = status.Role.ToString(),
             ["session"] = status.SessionManager,
-            ["certificate"] = status.CertificateRemaining is not { } rest ? "none" : rest <= TimeSpan.Zero ? "expired" : $"expires in {RoundToSeconds(rest)}",
+            ["certificate"] =
+                status.CertificateRemaining is not { } rest ? "none"
+                : rest <= TimeSpan.Zero ? "expired"
+                : $"expires in {RoundToSeconds(rest)}",
         };
         if (status.HasManager)
         {

@@ -28,9 +28,7 @@ public interface INodeIdentityStore
     void SaveRoot(CertificateKeyPair root);
 
     /// <summary>Deletes the root key, because the node is no longer a manager.</summary>
-    void RemoveRootKey()
-    {
-    }
+    void RemoveRootKey() { }
 
     /// <summary>
     /// Gets or sets the protector that encrypts private keys while the manager is locked. Set it before you load anything. Null: the keys
@@ -39,15 +37,11 @@ public interface INodeIdentityStore
     IKeyProtector? Protector
     {
         get => null;
-        set
-        {
-        }
+        set { }
     }
 
     /// <summary>Writes the private keys again in the form that <see cref="Protector"/> requires.</summary>
-    void Reprotect()
-    {
-    }
+    void Reprotect() { }
 
     /// <summary>Loads the addresses of the last known managers. With them, a node finds its cluster after a restart.</summary>
     /// <returns>Addresses as HOST:PORT.</returns>
@@ -66,9 +60,7 @@ public interface INodeIdentityStore
 
     /// <summary>Saves the port that the node selected. With it, the other nodes find a manager after its restart.</summary>
     /// <param name="port">The port, 1–65535.</param>
-    void SavePort(int port)
-    {
-    }
+    void SavePort(int port) { }
 
     /// <summary>Loads the addresses with which the node entered its cluster.</summary>
     /// <returns>The addresses. Null if the options of the node apply, or if this store does not support addresses.</returns>
@@ -76,9 +68,7 @@ public interface INodeIdentityStore
 
     /// <summary>Saves the addresses with which the node enters a cluster.</summary>
     /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
-    void SaveAddresses(NodeAddressOptions? addresses)
-    {
-    }
+    void SaveAddresses(NodeAddressOptions? addresses) { }
 
     /// <summary>
     /// Loads the record of a declared cluster that this node created. It still exists if all other data of this store are lost.
@@ -88,13 +78,9 @@ public interface INodeIdentityStore
 
     /// <summary>Saves the record of a declared cluster that this node creates.</summary>
     /// <param name="clusterId">The id of the cluster.</param>
-    void SaveClusterMarker(string clusterId)
-    {
-    }
+    void SaveClusterMarker(string clusterId) { }
 
     /// <summary>Deletes all stored data after the node has left its cluster.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The data cannot be deleted.</exception>
-    void Clear()
-    {
-    }
+    void Clear() { }
 }

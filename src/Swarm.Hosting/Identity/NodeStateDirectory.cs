@@ -19,8 +19,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 {
     // Other users cannot list the directory, but they can access subdirectories. Tasks that run as another user have their directories
     // here.
-    private const UnixFileMode TraverseOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    private const UnixFileMode TraverseOnly =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     private const int MaxManagers = SwarmNodeOptions.MaxManagers;
     private const string LockName = "lock";
@@ -56,7 +56,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 SwarmErrorCode.FailedPrecondition,
                 $"cannot create the state directory {Path}: {e.Message.TrimEnd('.')}. "
                     + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.",
-                e);
+                e
+            );
         }
 
         _lock = Lock(Path);
@@ -102,9 +103,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public IReadOnlyList<string> LoadManagers()
     {
         string file = File("managers");
-        return Guard<IReadOnlyList<string>>(file, () => System.IO.File.Exists(file)
-            ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxManagers)]
-            : []);
+        return Guard<IReadOnlyList<string>>(file, () =>
+            System.IO.File.Exists(file)
+                ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxManagers)]
+                : []
+        );
     }
 
     /// <inheritdoc/>
@@ -152,8 +155,12 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <remarks>
     /// The record is the file <c>DIRECTORY.cluster</c> next to the directory. So the node notices if the directory was emptied or lost.
     /// </remarks>
-    public ClusterMarker? LoadClusterMarker() => Guard(MarkerFile, () =>
-        System.IO.File.Exists(MarkerFile) && System.IO.File.ReadAllText(MarkerFile).Trim() is { Length: > 0 } id ? new ClusterMarker(id, MarkerFile) : null);
+    public ClusterMarker? LoadClusterMarker() =>
+        Guard(MarkerFile, () =>
+            System.IO.File.Exists(MarkerFile) && System.IO.File.ReadAllText(MarkerFile).Trim() is { Length: > 0 } id
+                ? new ClusterMarker(id, MarkerFile)
+                : null
+        );
 
     /// <inheritdoc/>
     public void SaveClusterMarker(string clusterId)
@@ -206,12 +213,12 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     }
 
     private static void Write(string file, IEnumerable<string> lines) => Guard(file, () =>
-    {
-        SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => line + "\n"))));
-        SafeFile.ReplaceWithNew(file);
-        SafeFile.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
-        return true;
-    });
+        {
+            SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => line + "\n"))));
+            SafeFile.ReplaceWithNew(file);
+            SafeFile.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
+            return true;
+        });
 
     private static T Guard<T>(string file, Func<T> work)
     {
@@ -233,14 +240,20 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
                 $"this user cannot write to the state directory {path}. "
-                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.", e);
+                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.",
+                e
+            );
         }
         catch (IOException e) when (!SafeFile.IsLockedByOther(e))
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"cannot use the state directory {path}: {e.Message.TrimEnd('.')}", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"cannot use the state directory {path}: {e.Message.TrimEnd('.')}",
+                e
+            );
         }
         catch (IOException e)
         {
@@ -248,7 +261,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 SwarmErrorCode.FailedPrecondition,
                 $"the state directory {path} is in use by another node. "
                     + "Stop that node, for example with 'systemctl stop swarmd', or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
-                e);
+                e
+            );
         }
     }
 }

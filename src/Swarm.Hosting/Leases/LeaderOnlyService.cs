@@ -18,7 +18,8 @@ internal sealed class LeaderOnlyService(
     IServiceScopeFactory scopes,
     IMailboxFactory mailboxes,
     IIdGenerator ids,
-    ILogger<SwarmNode> logger) : IHostedService
+    ILogger<SwarmNode> logger
+) : IHostedService
 #pragma warning restore CA1001
 {
     private readonly Dictionary<string, LeaderOnlyWork> _work = work.ToDictionary(static w => w.Name, StringComparer.Ordinal);

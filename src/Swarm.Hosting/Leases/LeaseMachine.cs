@@ -129,9 +129,12 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
     private void Call(DateTimeOffset now)
     {
         string[] wanted = [.. _leases.Where(lease => lease.IsWanted(_isShutdown, now)).Select(static lease => lease.Name)];
-        HeldLease[] released = [.. _leases
-            .Where(static lease => lease.MustRelease)
-            .Select(static lease => new HeldLease { Name = lease.Name, Term = lease.Term })];
+        HeldLease[] released =
+        [
+            .. _leases
+                .Where(static lease => lease.MustRelease)
+                .Select(static lease => new HeldLease { Name = lease.Name, Term = lease.Term }),
+        ];
         if (wanted.Length > 0 || released.Length > 0)
         {
             string[] movable = [.. _leases.Where(lease => lease.CanMove && !_isShutdown).Select(static lease => lease.Name)];
@@ -172,7 +175,8 @@ internal abstract record LeaseOutput
     /// <param name="Names">The leases to renew or acquire.</param>
     /// <param name="Released">The leases to release, with the terms in which this node held them.</param>
     /// <param name="Movable">The leases that may move to or from this node.</param>
-    internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released, IReadOnlyList<string> Movable) : LeaseOutput;
+    internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released, IReadOnlyList<string> Movable)
+        : LeaseOutput;
 
     /// <summary>Start the work. It ends with WorkEnded.</summary>
     internal sealed record Start(string Name, long Term) : LeaseOutput;

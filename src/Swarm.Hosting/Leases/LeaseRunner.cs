@@ -47,14 +47,26 @@ internal sealed class LeaseRunner : IAsyncDisposable
         IMailboxFactory mailboxes,
         string holderId,
         ILogger logger,
-        LeaseTimes? times = null)
+        LeaseTimes? times = null
+    )
     {
         _times = times ?? LeaseTimes.Default;
-        (_machine, _connect, _run, _mailboxes, _holderId, _logger) = (new LeaseMachine(names, _times), connect, run, mailboxes, holderId, logger);
+        (_machine, _connect, _run, _mailboxes, _holderId, _logger) = (
+            new LeaseMachine(names, _times),
+            connect,
+            run,
+            mailboxes,
+            holderId,
+            logger
+        );
         _mailbox = mailboxes.Create("leases");
         _clock = new LeaseClock(_mailbox.Time);
         _timer = _mailbox.Time.CreateTimer(
-            _ => _mailbox.Post(() => Step(new LeaseInput.Ticked())), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _ => _mailbox.Post(() => Step(new LeaseInput.Ticked())),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>Starts to request leases.</summary>
@@ -63,28 +75,32 @@ internal sealed class LeaseRunner : IAsyncDisposable
     /// <summary>Stops all work, then releases its leases.</summary>
     /// <param name="cancellationToken">Ends the wait for work that ignores the stop request.</param>
     /// <returns>Completes when all work has ended, or when the wait was cancelled.</returns>
-    public Task StopAsync(CancellationToken cancellationToken) => _mailbox.RunAsync(async () =>
-    {
-        Step(new LeaseInput.Stopped());
-        try
+    public Task StopAsync(CancellationToken cancellationToken) =>
+        _mailbox.RunAsync(async () =>
         {
-            await _ended.Task.WaitAsync(cancellationToken);
-        }
-        catch (OperationCanceledException)
-        {
-            LeaseLog.WorkLeft(_logger, string.Join(", ", _runs.Keys));
-        }
-    });
+            Step(new LeaseInput.Stopped());
+            try
+            {
+                await _ended.Task.WaitAsync(cancellationToken);
+            }
+            catch (OperationCanceledException)
+            {
+                LeaseLog.WorkLeft(_logger, string.Join(", ", _runs.Keys));
+            }
+        });
 
     /// <summary>Ends the requests. Call <see cref="StopAsync"/> before.</summary>
     /// <returns>Completes when the connection is closed.</returns>
-    public ValueTask DisposeAsync() => new(_mailbox.RunAsync(async () =>
-    {
-        _closing.Cancel();
-        await _timer.DisposeAsync();
-        await CloseConnectionAsync();
-        _closing.Dispose();
-    }));
+    public ValueTask DisposeAsync() =>
+        new(
+            _mailbox.RunAsync(async () =>
+            {
+                _closing.Cancel();
+                await _timer.DisposeAsync();
+                await CloseConnectionAsync();
+                _closing.Dispose();
+            })
+        );
 
     private void Step(LeaseInput input)
     {
@@ -107,7 +123,8 @@ internal sealed class LeaseRunner : IAsyncDisposable
         TimeSpan? wait = _machine.NextDue - _clock.Now;
         _timer.Change(
             wait is { } due ? TimeSpan.FromMilliseconds(Math.Max(1, Math.Ceiling(due.TotalMilliseconds))) : Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     // Requests and work start in a separate turn of the mailbox, because their end is an input for the next step.
@@ -160,11 +177,20 @@ internal sealed class LeaseRunner : IAsyncDisposable
         try
         {
             _connection ??= await _connect(_failures);
-            var request = new RenewRequest { HolderId = _holderId, Names = { call.Names }, Released = { call.Released }, Movable = { call.Movable } };
+            var request = new RenewRequest
+            {
+                HolderId = _holderId,
+                Names = { call.Names },
+                Released = { call.Released },
+                Movable = { call.Movable },
+            };
             request.DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds);
             DateTime deadline = (_mailbox.Time.GetUtcNow() + _times.CallTimeout).UtcDateTime;
-            RenewResponse response = await new Leases.LeasesClient(_connection.Invoker)
-                .RenewAsync(request, deadline: deadline, cancellationToken: _closing.Token);
+            RenewResponse response = await new Leases.LeasesClient(_connection.Invoker).RenewAsync(
+                request,
+                deadline: deadline,
+                cancellationToken: _closing.Token
+            );
             _problem = "";
             ReportRejection(response.Rejection);
             result = new LeaseInput.Responded(response.Leases, TimeSpan.FromMilliseconds(response.FreeAfterMs), response.Move);
@@ -245,17 +271,18 @@ internal sealed class LeaderOnlyRun(IMailboxFactory mailboxes, string name)
     }
 
     /// <summary>Requests the work to stop.</summary>
-    public void RequestStop() => _cancellation.Post(() =>
-    {
-        try
+    public void RequestStop() =>
+        _cancellation.Post(() =>
         {
-            _stop.Cancel();
-        }
-        catch (AggregateException)
-        {
-            // A callback of the work failed. The work itself decides whether this is an error.
-        }
-    });
+            try
+            {
+                _stop.Cancel();
+            }
+            catch (AggregateException)
+            {
+                // A callback of the work failed. The work itself decides whether this is an error.
+            }
+        });
 }
 
 /// <summary>
@@ -293,32 +320,50 @@ internal static partial class LeaseLog
     [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
     public static partial void WorkStops(ILogger logger, string work);
 
-    [LoggerMessage(EventId = 42, Level = LogLevel.Warning,
-        Message = "stops the leader-only work {Work}, because no manager renewed its lease ({Reason}). Another node can start this work")]
+    [LoggerMessage(
+        EventId = 42,
+        Level = LogLevel.Warning,
+        Message = "stops the leader-only work {Work}, because no manager renewed its lease ({Reason}). Another node can start this work"
+    )]
     public static partial void LeaseLost(ILogger logger, string work, string reason);
 
-    [LoggerMessage(EventId = 43, Level = LogLevel.Critical,
+    [LoggerMessage(
+        EventId = 43,
+        Level = LogLevel.Critical,
         Message = "the leader-only work {Work} ignores its stop request. Another node can now run the same work at the same time. "
-            + "The work must end within {Seconds} s after the cancellation of its token")]
+            + "The work must end within {Seconds} s after the cancellation of its token"
+    )]
     public static partial void WorkOverdue(ILogger logger, string work, double seconds);
 
-    [LoggerMessage(EventId = 44, Level = LogLevel.Error,
-        Message = "the leader-only work {Work} failed. It starts again after a few seconds, on this node or on another node")]
+    [LoggerMessage(
+        EventId = 44,
+        Level = LogLevel.Error,
+        Message = "the leader-only work {Work} failed. It starts again after a few seconds, on this node or on another node"
+    )]
     public static partial void WorkFailed(ILogger logger, string work, Exception error);
 
-    [LoggerMessage(EventId = 45, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 45,
+        Level = LogLevel.Error,
         Message = "leader-only work cannot run, because the leader of the cluster does not support leases. "
-            + "SwarmKit managers do not support them. Use only managers of this project")]
+            + "SwarmKit managers do not support them. Use only managers of this project"
+    )]
     public static partial void LeasesUnsupported(ILogger logger);
 
-    [LoggerMessage(EventId = 46, Level = LogLevel.Warning,
-        Message = "the host stops, but this leader-only work ignores its stop request: {Work}")]
+    [LoggerMessage(
+        EventId = 46,
+        Level = LogLevel.Warning,
+        Message = "the host stops, but this leader-only work ignores its stop request: {Work}"
+    )]
     public static partial void WorkLeft(ILogger logger, string work);
 
     [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some leader-only work of this host cannot run: {Reason}")]
     public static partial void LeaseRejected(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 49, Level = LogLevel.Information,
-        Message = "stops the leader-only work {Work}, because it moves to a node with less leader-only work")]
+    [LoggerMessage(
+        EventId = 49,
+        Level = LogLevel.Information,
+        Message = "stops the leader-only work {Work}, because it moves to a node with less leader-only work"
+    )]
     public static partial void WorkMoves(ILogger logger, string work);
 }

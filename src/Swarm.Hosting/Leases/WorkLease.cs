@@ -46,15 +46,19 @@ internal sealed class WorkLease(string name, LeaseTimes times)
     public bool CanMove => _stage is Stage.Idle or Stage.Running;
 
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
-    public DateTimeOffset? NextDue => !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
-        : renewed + (_stage == Stage.Stopping ? times.EndAfter : times.StopAfter);
+    public DateTimeOffset? NextDue =>
+        !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue
+            ? null
+            : renewed + (_stage == Stage.Stopping ? times.EndAfter : times.StopAfter);
 
     private bool IsInUse => IsRunning || _stage == Stage.Completed;
 
     /// <summary>Gets the earliest time of the next request for this lease. Null if no request is necessary.</summary>
     /// <param name="isShutdown">True if the host is stopping.</param>
     public DateTimeOffset? GetCallTime(bool isShutdown) =>
-        MustRelease || IsInUse ? DateTimeOffset.MinValue : isShutdown ? null : _retryAfter;
+        MustRelease || IsInUse ? DateTimeOffset.MinValue
+        : isShutdown ? null
+        : _retryAfter;
 
     /// <summary>Gets whether a request must renew or acquire the lease.</summary>
     /// <param name="isShutdown">True if the host is stopping.</param>

@@ -26,7 +26,8 @@ internal sealed class AgentRunner(
     ManagerAddress address,
     KnownManagers managers,
     NodeTelemetry telemetry,
-    Action<NodeLifeInput> report) : IAgentObserver
+    Action<NodeLifeInput> report
+) : IAgentObserver
 {
     private volatile SwarmAgent? _agent;
     private volatile bool _hasManagers;
@@ -53,7 +54,8 @@ internal sealed class AgentRunner(
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 "the node belongs to a cluster but knows no manager. "
-                    + "Set --join-addr and --join-token (in C#: SwarmNodeOptions.JoinAddress and JoinToken).");
+                    + "Set --join-addr and --join-token (in C#: SwarmNodeOptions.JoinAddress and JoinToken)."
+            );
         }
 
         managers.Set(others);
@@ -74,7 +76,8 @@ internal sealed class AgentRunner(
             context.Dependencies.Mailboxes,
             random.Fork(),
             this,
-            context.Dependencies.Loggers.CreateLogger<SwarmAgent>());
+            context.Dependencies.Loggers.CreateLogger<SwarmAgent>()
+        );
 
         // The manager part can start before the agent has started. The agent then needs its address.
         _agent = agent;
@@ -131,10 +134,11 @@ internal sealed class AgentRunner(
         telemetry.SessionLost(reason);
         if (!isRejected)
         {
-            string hint = code == SwarmErrorCode.NotFound
-                ? " (the node was removed, or the manager lost its state at a restart. "
-                    + "To return to the cluster, the node must join again with an empty state directory)"
-                : " (the node tries again automatically)";
+            string hint =
+                code == SwarmErrorCode.NotFound
+                    ? " (the node was removed, or the manager lost its state at a restart. "
+                        + "To return to the cluster, the node must join again with an empty state directory)"
+                    : " (the node tries again automatically)";
             HostingLog.SessionLost(context.Logger, code, reason, hint);
         }
 
@@ -159,26 +163,28 @@ internal sealed class AgentRunner(
 
     void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => Post(() => _renewer?.OnRootChanged(rootCaPem));
 
-    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers) => Post(() =>
-    {
-        managers.OnManagersChanged(peers);
-        if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
+    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers) =>
+        Post(() =>
         {
-            // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
-            // manager.
-            AddManagers([address.Local]);
-        }
-    });
+            managers.OnManagersChanged(peers);
+            if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
+            {
+                // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
+                // manager.
+                AddManagers([address.Local]);
+            }
+        });
 
     // The agent reports in its own mailbox. The state of the node changes only in the node's mailbox.
-    private void Post(Action work) => context.Mailbox.Post(() =>
-    {
-        // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
-        if (!_stopping.IsCancellationRequested)
+    private void Post(Action work) =>
+        context.Mailbox.Post(() =>
         {
-            work();
-        }
-    });
+            // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
+            if (!_stopping.IsCancellationRequested)
+            {
+                work();
+            }
+        });
 
     private SwarmAgentOptions CreateOptions(bool isManager)
     {
@@ -187,8 +193,11 @@ internal sealed class AgentRunner(
 
         // The node can have had another address in its previous cluster.
         options.EngineLabels.Remove(DataPath.AddressLabel);
-        if (isManager && options.Networks is not null
-            && NodeAddresses.FindManagerAddress(context.Options.Advertise, context.Options.Listen) is { } own)
+        if (
+            isManager
+            && options.Networks is not null
+            && NodeAddresses.FindManagerAddress(context.Options.Advertise, context.Options.Listen) is { } own
+        )
         {
             // The agent of a manager connects to the manager on its own machine, often with a loopback address. Other nodes cannot send
             // traffic between tasks there.
@@ -203,7 +212,8 @@ internal sealed class AgentRunner(
 
         // With peers, the entry of the node is in Advertise or in Listen.
         options.EngineLabels.Remove(AdvertisedAddress.Label);
-        string configured = context.Options.Advertise.Length > 0 || context.Peers is null ? context.Options.Advertise : context.Options.Listen;
+        string configured =
+            context.Options.Advertise.Length > 0 || context.Peers is null ? context.Options.Advertise : context.Options.Listen;
         if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
         {
             options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();

@@ -27,15 +27,18 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
 
     private readonly ClusterFormation? _formation = context.Options.IsClusterDeclared
-        ? new ClusterFormation(context, context.Options, context.Dependencies) : null;
+        ? new ClusterFormation(context, context.Options, context.Dependencies)
+        : null;
 
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
 
     /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
-    public EntryKind Configured => context.Options.IsClusterOptional ? EntryKind.None
+    public EntryKind Configured =>
+        context.Options.IsClusterOptional ? EntryKind.None
         : context.Peers is not null ? EntryKind.Join
-        : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create : EntryKind.Join;
+        : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create
+        : EntryKind.Join;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -94,7 +97,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         return new NodeLifeInput.Entered(
             Dependencies.ManagerState is null or { HasKeys: true } ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
             known.Role,
-            HasManagerData: Dependencies.ManagerState is { HasState: true });
+            HasManagerData: Dependencies.ManagerState is { HasState: true }
+        );
     }
 
     /// <summary>
@@ -163,8 +167,10 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
             }
             catch (Exception e)
             {
-                string reason = e is OperationCanceledException && limit.IsCancellationRequested
-                    ? $"no response within {RemovalTimeout.TotalSeconds} s" : e.Message;
+                string reason =
+                    e is OperationCanceledException && limit.IsCancellationRequested
+                        ? $"no response within {RemovalTimeout.TotalSeconds} s"
+                        : e.Message;
                 HostingLog.WorkNotRemoved(context.Logger, executor.RuntimeName, reason);
             }
         }
@@ -178,7 +184,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 SwarmErrorCode.FailedPrecondition,
                 $"{context.Options.StateDirectory} contains no log of a manager. "
                     + "--force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster) needs one. "
-                    + "Use the state directory of a remaining manager.");
+                    + "Use the state directory of a remaining manager."
+            );
         }
     }
 
@@ -203,11 +210,15 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(SwarmErrorCode.DeadlineExceeded,
-                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s");
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s"
+            );
         }
-        catch (SwarmException e) when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
-            && !e.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal))
+        catch (SwarmException e)
+            when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
+                && !e.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal)
+            )
         {
             throw new SwarmException(e.Code, $"{e.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", e);
         }
@@ -223,10 +234,12 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     private ClusterBootstrap LoadCluster(NodeCredentials known)
     {
-        CertificateKeyPair root = Dependencies.Identity.LoadRoot() ?? throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition,
-            $"this node is a manager of cluster {known.Organization}, but its state directory does not contain the root key. "
-                + "Use an empty state directory.");
+        CertificateKeyPair root = Dependencies.Identity.LoadRoot()
+            ?? throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"this node is a manager of cluster {known.Organization}, but its state directory does not contain the root key. "
+                    + "Use an empty state directory."
+            );
         var ca = new ClusterCa(Dependencies.Issuer, root);
         if (Dependencies.ManagerState is null)
         {
@@ -293,7 +306,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 () => others[next++ % others.Count],
                 new NodeCredentialsSource(known),
                 new JoinOptions { MaxTries = others.Count, RetryDelay = TimeSpan.Zero },
-                linked.Token);
+                linked.Token
+            );
             Dependencies.Identity.Save(renewed);
             HostingLog.Renewed(context.Logger, renewed.NotAfter);
             return renewed;
@@ -313,16 +327,23 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         try
         {
             renewed = await ManagerCertificate.IssueAsync(
-                Dependencies.Issuer, Dependencies.Manager.ExternalAuthority, store, known, Now, cancellationToken);
+                Dependencies.Issuer,
+                Dependencies.Manager.ExternalAuthority,
+                store,
+                known,
+                Now,
+                cancellationToken
+            );
         }
         catch (SwarmException e)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"this manager's certificate expired at {known.NotAfter:u}, no other manager renewed it, and its log does not help: "
-                + $"{e.Message.TrimEnd('.')}. Start the other managers first. If this does not help, run 'swarmctl node demote {known.NodeId}' "
-                + "on another manager, empty the state directory and join again.",
-                e);
+                    + $"{e.Message.TrimEnd('.')}. Start the other managers first. If this does not help, run 'swarmctl node demote {known.NodeId}' "
+                    + "on another manager, empty the state directory and join again.",
+                e
+            );
         }
 
         Dependencies.Identity.Save(renewed);

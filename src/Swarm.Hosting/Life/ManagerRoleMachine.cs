@@ -76,7 +76,9 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     public bool IsOut => (Role != NodeRole.Manager && IsOff && _data == Data.None) || (IsNodeRemoved && _activity != Activity.Running);
 
     public SwarmNodeState State =>
-        IsNodeRemoved ? SwarmNodeState.Removed : Role == NodeRole.Manager ? SwarmNodeState.Manager : SwarmNodeState.Worker;
+        IsNodeRemoved ? SwarmNodeState.Removed
+        : Role == NodeRole.Manager ? SwarmNodeState.Manager
+        : SwarmNodeState.Worker;
 
     private bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
 

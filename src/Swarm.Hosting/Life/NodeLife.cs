@@ -49,9 +49,15 @@ internal sealed class NodeLife : IDisposable
         _keys = new NodeKeys(context, () => _renewer?.RenewNow());
         _entry = new ClusterEntry(context, _keys, _managers);
         _manager = new ManagerRunner(
-            context, _keys, _address, _managers, telemetry, OnManagerAccepted,
+            context,
+            _keys,
+            _address,
+            _managers,
+            telemetry,
+            OnManagerAccepted,
             logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
-            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)));
+            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode))
+        );
         _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
@@ -83,8 +89,7 @@ internal sealed class NodeLife : IDisposable
     public SwarmNodeState State => _machine.State;
 
     // The managers to call for a certificate. The manager part of this node forwards the call to the leader, if it knows the leader.
-    private IReadOnlyList<string> ManagersToCall =>
-        _manager.HasLeader || _managers.Others.Count == 0 ? [_address.Local] : _managers.Others;
+    private IReadOnlyList<string> ManagersToCall => _manager.HasLeader || _managers.Others.Count == 0 ? [_address.Local] : _managers.Others;
 
     // The manager of the current session is reachable. The other known addresses can be old, or belong to nodes that are no longer
     // managers.
@@ -262,8 +267,16 @@ internal sealed class NodeLife : IDisposable
     {
         SwarmNodeDependencies dependencies = _context.Dependencies;
         _renewer = new CertificateRenewer(
-            _context.Enroller, _context.Credentials, dependencies.Identity, dependencies.Issuer, _context.Mailbox, _random.Fork(),
-            () => ManagersForRenewal, _context.Logger, _telemetry)
+            _context.Enroller,
+            _context.Credentials,
+            dependencies.Identity,
+            dependencies.Issuer,
+            _context.Mailbox,
+            _random.Fork(),
+            () => ManagersForRenewal,
+            _context.Logger,
+            _telemetry
+        )
         {
             RootReplacing = _manager.ReplaceRootKey,
             Renewed = () =>
@@ -327,7 +340,8 @@ internal sealed class NodeLife : IDisposable
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"the manager part of this node is not running ({_telemetry.ManagerProblem}). "
-                        + $"First run 'swarmctl node demote {nodeId}' on another manager.");
+                        + $"First run 'swarmctl node demote {nodeId}' on another manager."
+                );
             }
 
             await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, _stopping.Token);
@@ -439,7 +453,8 @@ internal sealed class NodeLife : IDisposable
         _telemetry.ManagerProblem = reason;
         if (failed.RetryDelay is not { } delay)
         {
-            _telemetry.ManagerProblem = $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
+            _telemetry.ManagerProblem =
+                $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
                 + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'";
             HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
         }

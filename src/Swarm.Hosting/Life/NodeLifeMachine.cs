@@ -55,9 +55,11 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     }
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
-    public SwarmNodeState State => IsLeaving ? SwarmNodeState.Leaving
+    public SwarmNodeState State =>
+        IsLeaving ? SwarmNodeState.Leaving
         : _stage != Stage.CreatingIdentity ? _manager?.State ?? _outside
-        : _enter.Otherwise == EntryKind.Create ? SwarmNodeState.Creating : SwarmNodeState.Joining;
+        : _enter.Otherwise == EntryKind.Create ? SwarmNodeState.Creating
+        : SwarmNodeState.Joining;
 
     /// <summary>Gets the phase of the node's parts.</summary>
     public SwarmNodePhase Phase { get; private set; }
@@ -69,8 +71,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     public bool IsStopped => _stage == Stage.Stopped;
 
     /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
-    public DateTimeOffset? NextDue => _ending is not null ? null
-        : _startDeadline is null || _manager?.NextDue < _startDeadline ? _manager?.NextDue : _startDeadline;
+    public DateTimeOffset? NextDue =>
+        _ending is not null ? null
+        : _startDeadline is null || _manager?.NextDue < _startDeadline ? _manager?.NextDue
+        : _startDeadline;
 
     private bool IsLeaving => _call == UserCall.Leave;
 
@@ -149,7 +153,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 OnEntered(entered);
                 break;
             case NodeLifeInput.EntryFailed failed:
-                _outside = _ending is not null ? _outside : _stage == Stage.Loading ? SwarmNodeState.Failed : SwarmNodeState.NoCluster;
+                _outside =
+                    _ending is not null ? _outside
+                    : _stage == Stage.Loading ? SwarmNodeState.Failed
+                    : SwarmNodeState.NoCluster;
                 _stage = Stage.Open;
                 End(failed.Error);
                 break;
@@ -256,8 +263,8 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     // can have another role.
     private bool CanContinueAfter(NodeLifeInput.ManagerFailed failed)
     {
-        bool isLogFailure = !_enter.ForcesNewCluster
-            && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
+        bool isLogFailure =
+            !_enter.ForcesNewCluster && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
         return failed.Error is OperationCanceledException
             || _call != UserCall.Enter
             || (failed.KnowsOthers && (_origin == IdentityOrigin.Loaded || (_origin == IdentityOrigin.LoadedAsMember && isLogFailure)));
@@ -267,7 +274,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         if (IsLeaving || IsRunning)
         {
-            _leave = force ? LeaveStep.Force : IsLeaving ? _leave : LeaveStep.RequestDemotion;
+            _leave =
+                force ? LeaveStep.Force
+                : IsLeaving ? _leave
+                : LeaveStep.RequestDemotion;
             _call = UserCall.Leave;
         }
         else if (force && CanEnter && _outside is SwarmNodeState.Locked or SwarmNodeState.Failed)
@@ -304,17 +314,18 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         }
     }
 
-    private SwarmNodeState GetStateAfter(Ending ending, Exception? closeError) => ending switch
-    {
-        { DeletesState: true } => closeError is null ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
-        { IsFailure: true, Error: ManagerLockedException or { InnerException: ManagerLockedException } } => SwarmNodeState.Locked,
-        _ when _manager is null => _outside,
-        { Error: null } => _manager.State,
-        { IsFailure: true } => IsNew && !_isUsed ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
+    private SwarmNodeState GetStateAfter(Ending ending, Exception? closeError) =>
+        ending switch
+        {
+            { DeletesState: true } => closeError is null ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
+            { IsFailure: true, Error: ManagerLockedException or { InnerException: ManagerLockedException } } => SwarmNodeState.Locked,
+            _ when _manager is null => _outside,
+            { Error: null } => _manager.State,
+            { IsFailure: true } => IsNew && !_isUsed ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
 
-        // The start was cancelled, but the node still has its identity. So the user must be able to unlock it again, or to let it leave.
-        _ => _outside == SwarmNodeState.Locked ? SwarmNodeState.Locked : SwarmNodeState.Failed,
-    };
+            // The start was cancelled, but the node still has its identity. So the user must be able to unlock it again, or to let it leave.
+            _ => _outside == SwarmNodeState.Locked ? SwarmNodeState.Locked : SwarmNodeState.Failed,
+        };
 
     // The first reason for the end stays. A later call can only add that the tasks end, too.
     private Ending End(Exception? error, bool endsTasks = false, bool deletesState = false)

@@ -80,9 +80,12 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
 
     private async Task AnnounceAsync(int turn)
     {
-        string[] others = [.. consensus.Members.All
-            .Where(m => m.RaftId != consensus.RaftId)
-            .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? m.Addr)];
+        string[] others =
+        [
+            .. consensus
+                .Members.All.Where(m => m.RaftId != consensus.RaftId)
+                .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? m.Addr),
+        ];
         if (manager.Writer.IsLeading || others.Length == 0)
         {
             await manager.Membership.AddAsync(context.Current.NodeId, _address);
@@ -95,7 +98,9 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
         {
             DateTime deadline = context.Time.GetUtcNow().UtcDateTime + ManagerLogStore.JoinCallTimeout;
             await new RaftMembership.RaftMembershipClient(connection.Invoker).JoinAsync(
-                new JoinRequest { Addr = _address }, new CallOptions(deadline: deadline, cancellationToken: _stopping.Token));
+                new JoinRequest { Addr = _address },
+                new CallOptions(deadline: deadline, cancellationToken: _stopping.Token)
+            );
         }
         catch (RpcException e)
         {

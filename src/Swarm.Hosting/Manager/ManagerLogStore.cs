@@ -38,13 +38,19 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"{State.Path} contains the log of a manager of cluster {left.Identity.Cluster}, but not its certificate. "
-                    + "The node does not overwrite it with a new cluster. "
-                    + "Restore the certificates, or use an empty state directory.");
+                        + "The node does not overwrite it with a new cluster. "
+                        + "Restore the certificates, or use an empty state directory."
+                );
             }
         }
 
         ulong id = (new SeededRandom(context.Dependencies.Seed, 3).NextUInt64() >> 1) + 1;
-        var member = new RaftMember { RaftId = id, NodeId = node.NodeId, Addr = address.Advertised };
+        var member = new RaftMember
+        {
+            RaftId = id,
+            NodeId = node.NodeId,
+            Addr = address.Advertised,
+        };
         return State.CreateCluster(opened, node.Organization, member);
     }
 
@@ -59,7 +65,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         {
             // No unlock key is needed here. If managers are locked, the log contains the key.
             (JoinResponse joined, UnlockKey? key, ulong version) = State.LoadJoinResponse() is { } known
-                ? (known, null, 0) : await JoinAsync(accepted, cancellationToken);
+                ? (known, null, 0)
+                : await JoinAsync(accepted, cancellationToken);
 
             // The keys of an earlier attempt have not encrypted anything. This also deletes them.
             keys.Close();
@@ -96,8 +103,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         return disk;
     }
 
-    private async Task<(JoinResponse Joined, UnlockKey? Key, ulong Version)> JoinAsync(
-        Action accepted, CancellationToken cancellationToken)
+    private async Task<(JoinResponse Joined, UnlockKey? Key, ulong Version)> JoinAsync(Action accepted, CancellationToken cancellationToken)
     {
         IReadOnlyList<string> others = await managers.FindAsync(isRequired: true, cancellationToken);
         if (others.Count == 0)
@@ -106,7 +112,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                 ? new SwarmException(
                     SwarmErrorCode.InvalidArgument,
                     $"{address.Advertised} is the address of the manager to join, not of this node. "
-                        + "Set the address of this node in --advertise-remote-api (in C#: SwarmNodeOptions.Advertise).")
+                        + "Set the address of this node in --advertise-remote-api (in C#: SwarmNodeOptions.Advertise)."
+                )
                 : CreateLogLostError();
         }
 
@@ -130,8 +137,12 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             {
                 try
                 {
-                    (JoinResponse Joined, UnlockKey? Key, ulong Version) response =
-                        await joining.JoinAsync(others[next % others.Count], address.Advertised, JoinCallTimeout, linked.Token);
+                    (JoinResponse Joined, UnlockKey? Key, ulong Version) response = await joining.JoinAsync(
+                        others[next % others.Count],
+                        address.Advertised,
+                        JoinCallTimeout,
+                        linked.Token
+                    );
 
                     // If there are SwarmKit managers, this manager already counts for the majority. So after a crash of this manager, there
                     // may be no leader that could repeat the response. Save it before the temporary server stops, which can take some time.
@@ -151,7 +162,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
                 $"the other managers did not accept this manager within {context.Options.StartTimeout.TotalSeconds:0} s"
-                    + (last.Length > 0 ? $": {last}" : ""));
+                    + (last.Length > 0 ? $": {last}" : "")
+            );
         }
         finally
         {
@@ -163,12 +175,20 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
     }
 
     // A manager that is still joining has not implemented these calls yet.
-    private static bool IsTemporary(SwarmErrorCode code) => code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded
-        or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Aborted or SwarmErrorCode.Unimplemented;
+    private static bool IsTemporary(SwarmErrorCode code) =>
+        code
+            is SwarmErrorCode.Unavailable
+                or SwarmErrorCode.DeadlineExceeded
+                or SwarmErrorCode.NotLeader
+                or SwarmErrorCode.OutcomeUnknown
+                or SwarmErrorCode.Aborted
+                or SwarmErrorCode.Unimplemented;
 
-    private SwarmException CreateLogLostError() => new(
-        SwarmErrorCode.FailedPrecondition,
-        $"the log or the keys of this manager of cluster {context.Current.Organization} are missing in {State.Path}. Restore the directory. "
-        + "If there are other managers, "
-        + $"you can also run 'swarmctl node demote {context.Current.NodeId}' on one of them, empty the directory and join again.");
+    private SwarmException CreateLogLostError() =>
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"the log or the keys of this manager of cluster {context.Current.Organization} are missing in {State.Path}. Restore the directory. "
+                + "If there are other managers, "
+                + $"you can also run 'swarmctl node demote {context.Current.NodeId}' on one of them, empty the directory and join again."
+        );
 }

@@ -28,7 +28,8 @@ internal sealed class ManagerRunner(
     NodeTelemetry telemetry,
     Action accepted,
     Action<Exception> logFailed,
-    Action<bool> removed)
+    Action<bool> removed
+)
 {
     /// <summary>The name of the setting for the address on which a manager listens.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Listen)";
@@ -49,8 +50,8 @@ internal sealed class ManagerRunner(
     public CallInvoker? ControlApi => _running?.Local.Invoker;
 
     /// <summary>Gets whether the manager part can forward calls to the leader.</summary>
-    public bool HasLeader => _running is { Stopping.IsCancellationRequested: false } part
-        && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
+    public bool HasLeader =>
+        _running is { Stopping.IsCancellationRequested: false } part && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -62,12 +63,17 @@ internal sealed class ManagerRunner(
     /// <exception cref="SwarmException">The manager part cannot start. Nothing of it is left.</exception>
     /// <exception cref="OperationCanceledException">The start was cancelled, or the managers removed this manager.</exception>
     public async Task StartAsync(
-        ClusterBootstrap? bootstrap, bool isNewCluster, CancellationToken stopping, CancellationToken cancellationToken)
+        ClusterBootstrap? bootstrap,
+        bool isNewCluster,
+        CancellationToken stopping,
+        CancellationToken cancellationToken
+    )
     {
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
         Dependencies.Manager.Managers = context.Options.Managers;
-        StartedManager part = Dependencies.ManagerState is null ? CreateInMemory(bootstrap!)
+        StartedManager part = Dependencies.ManagerState is null
+            ? CreateInMemory(bootstrap!)
             : CreateReplicated(bootstrap, isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken), stopping);
         _part = part;
         bool isSaving = false;
@@ -103,9 +109,10 @@ internal sealed class ManagerRunner(
         _running = part;
         part.Telemetry = telemetry.TaskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
-        part.Publishing = context.IsDeclared && Dependencies.TokenPublisher is { } publisher
-            ? new JoinPublishing(part.Manager, publisher, Dependencies.Mailboxes.Time, context.Logger).RunAsync(part.Stopping)
-            : context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
+        part.Publishing =
+            context.IsDeclared && Dependencies.TokenPublisher is { } publisher
+                ? new JoinPublishing(part.Manager, publisher, Dependencies.Mailboxes.Time, context.Logger).RunAsync(part.Stopping)
+                : context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
     }
 
     /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
@@ -158,10 +165,8 @@ internal sealed class ManagerRunner(
         }
     }
 
-    private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) => _logs.OpenAsync(
-        accepted,
-        isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping),
-        cancellationToken);
+    private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) =>
+        _logs.OpenAsync(accepted, isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping), cancellationToken);
 
     private async Task SaveNewClusterAsync(ClusterBootstrap bootstrap, CancellationToken cancellationToken)
     {
@@ -171,8 +176,10 @@ internal sealed class ManagerRunner(
         {
             // Do this before another node can join. After this, no node creates this cluster again.
             SaveClusterMarker(bootstrap.ClusterId);
-            await (Dependencies.TokenPublisher?.PublishAsync(bootstrap.WorkerToken.Text, [address.Advertised], cancellationToken)
-                ?? ValueTask.CompletedTask);
+            await (
+                Dependencies.TokenPublisher?.PublishAsync(bootstrap.WorkerToken.Text, [address.Advertised], cancellationToken)
+                ?? ValueTask.CompletedTask
+            );
         }
     }
 
@@ -222,7 +229,14 @@ internal sealed class ManagerRunner(
         RaftWorkQueues? workQueues = mailboxes is ThreadPoolMailboxFactory ? null : MailboxWorkQueue.CreateAll(mailboxes);
         var connector = new OwnAddressConnector(context.CreateConnector(), address);
         var consensus = new ManagerConsensus(
-            Dependencies.Consensus, disk, connector, mailboxes, random.NextUInt64(), workQueues, Dependencies.Loggers)
+            Dependencies.Consensus,
+            disk,
+            connector,
+            mailboxes,
+            random.NextUInt64(),
+            workQueues,
+            Dependencies.Loggers
+        )
         {
             UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
             FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
@@ -232,27 +246,27 @@ internal sealed class ManagerRunner(
         part.Announcer = announcer;
         consensus.Members.Removed += (_, _) => Post(part, () => OnMemberRemoved(part, consensus));
         consensus.Members.Changed += (_, _) => Post(part, () =>
-        {
-            if (consensus.Members.IsRemoved(consensus.RaftId))
             {
-                OnMemberRemoved(part, consensus);
-            }
-            else
-            {
-                announcer.Check();
-            }
-        });
+                if (consensus.Members.IsRemoved(consensus.RaftId))
+                {
+                    OnMemberRemoved(part, consensus);
+                }
+                else
+                {
+                    announcer.Check();
+                }
+            });
         consensus.Proposer.HasFailed += (_, _) => Post(part, () =>
-        {
-            // If the manager part is still starting, its start fails now and reports the reason.
-            Exception reason = consensus.Proposer.Failure!;
-            bool isRunning = _running == part;
-            part.RequestStop(reason);
-            if (isRunning)
             {
-                logFailed(reason);
-            }
-        });
+                // If the manager part is still starting, its start fails now and reports the reason.
+                Exception reason = consensus.Proposer.Failure!;
+                bool isRunning = _running == part;
+                part.RequestStop(reason);
+                if (isRunning)
+                {
+                    logFailed(reason);
+                }
+            });
         return part;
     }
 
@@ -267,7 +281,8 @@ internal sealed class ManagerRunner(
             Dependencies.Ids,
             Dependencies.Issuer,
             seed,
-            Dependencies.Loggers);
+            Dependencies.Loggers
+        );
         return new StartedManager(manager, log, new LocalControl(manager, context.Credentials, Dependencies.Mailboxes));
     }
 
@@ -281,13 +296,14 @@ internal sealed class ManagerRunner(
     }
 
     // An event can arrive after the manager part has stopped.
-    private void Post(StartedManager part, Action work) => context.Mailbox.Post(() =>
-    {
-        if (_part == part)
+    private void Post(StartedManager part, Action work) =>
+        context.Mailbox.Post(() =>
         {
-            work();
-        }
-    });
+            if (_part == part)
+            {
+                work();
+            }
+        });
 }
 
 /// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
@@ -324,9 +340,10 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
     public Exception? Failure { get; private set; }
 
     /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
-    public IReadOnlyList<string> GetOthers(string nodeId) => Consensus is { Members: { } members }
-        ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
-        : [];
+    public IReadOnlyList<string> GetOthers(string nodeId) =>
+        Consensus is { Members: { } members }
+            ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
+            : [];
 
     /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
     public void RequestStop(Exception? failure)

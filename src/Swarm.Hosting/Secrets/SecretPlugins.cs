@@ -25,8 +25,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     private static readonly MediaTypeHeaderValue MediaType = new("application/vnd.docker.plugins.v1.2+json");
 
     /// <summary>The folders in which Docker Engines search for plugins.</summary>
-    public static IReadOnlyList<string> DockerFolders { get; } =
-        ["/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"];
+    public static IReadOnlyList<string> DockerFolders { get; } = ["/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"];
 
     public async Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken)
     {
@@ -36,14 +35,24 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
         try
         {
             SecretPluginManifest manifest = await CallAsync(
-                client, "/Plugin.Activate", new SecretPluginRequest(), json.SecretPluginManifest, cancellationToken);
+                client,
+                "/Plugin.Activate",
+                new SecretPluginRequest(),
+                json.SecretPluginManifest,
+                cancellationToken
+            );
             if (manifest.Implements?.Contains(Capability, StringComparer.OrdinalIgnoreCase) != true)
             {
                 throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"plugin {name} does not provide secrets");
             }
 
             SecretPluginResponse response = await CallAsync(
-                client, "/SecretProvider.GetSecret", SecretPluginRequest.Of(secret, task), json.SecretPluginResponse, cancellationToken);
+                client,
+                "/SecretProvider.GetSecret",
+                SecretPluginRequest.Of(secret, task),
+                json.SecretPluginResponse,
+                cancellationToken
+            );
             return response.Err is { Length: > 0 } error
                 ? throw new SwarmException(SwarmErrorCode.Unavailable, error)
                 : response.Value ?? [];
@@ -55,7 +64,12 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     }
 
     private static async Task<T> CallAsync<T>(
-        HttpClient client, string path, SecretPluginRequest request, JsonTypeInfo<T> type, CancellationToken cancellationToken)
+        HttpClient client,
+        string path,
+        SecretPluginRequest request,
+        JsonTypeInfo<T> type,
+        CancellationToken cancellationToken
+    )
     {
         using JsonContent content = JsonContent.Create(request, SecretPluginJson.Default.SecretPluginRequest, MediaType);
 
@@ -125,7 +139,8 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 
         throw new SwarmException(
             SwarmErrorCode.NotFound,
-            $"there is no secret driver '{name}' on the leader. Start the plugin on all managers, with the socket {folders[0]}/{file}.sock");
+            $"there is no secret driver '{name}' on the leader. Start the plugin on all managers, with the socket {folders[0]}/{file}.sock"
+        );
     }
 
     private static Uri ReadAddress(string file) =>
@@ -179,28 +194,39 @@ internal sealed record SecretPluginRequest
 
     public SecretPluginEndpoint? ServiceEndpointSpec { get; init; }
 
-    public static SecretPluginRequest Of(SecretSpec secret, ClusterTask task) => new()
-    {
-        SecretName = secret.Annotations?.Name,
-        SecretLabels = secret.Annotations?.Labels,
-        ServiceHostname = task.Spec?.Container?.Hostname,
-        ServiceId = task.ServiceId,
-        ServiceName = task.ServiceAnnotations?.Name,
-        ServiceLabels = task.ServiceAnnotations?.Labels,
-        TaskId = task.Id,
-        TaskName = TaskNaming.Name(task),
-        TaskImage = task.Spec?.Container?.Image,
-        NodeId = task.NodeId,
-        ServiceEndpointSpec = task.Endpoint?.Spec is { } endpoint ? SecretPluginEndpoint.Of(endpoint) : null,
-    };
+    public static SecretPluginRequest Of(SecretSpec secret, ClusterTask task) =>
+        new()
+        {
+            SecretName = secret.Annotations?.Name,
+            SecretLabels = secret.Annotations?.Labels,
+            ServiceHostname = task.Spec?.Container?.Hostname,
+            ServiceId = task.ServiceId,
+            ServiceName = task.ServiceAnnotations?.Name,
+            ServiceLabels = task.ServiceAnnotations?.Labels,
+            TaskId = task.Id,
+            TaskName = TaskNaming.Name(task),
+            TaskImage = task.Spec?.Container?.Image,
+            NodeId = task.NodeId,
+            ServiceEndpointSpec = task.Endpoint?.Spec is { } endpoint ? SecretPluginEndpoint.Of(endpoint) : null,
+        };
 }
 
 /// <summary>The published ports of a service.</summary>
 internal sealed record SecretPluginEndpoint(int Mode, IReadOnlyList<SecretPluginPort> Ports)
 {
-    public static SecretPluginEndpoint Of(EndpointSpec spec) => new(
-        (int)spec.Mode,
-        [.. spec.Ports.Select(static p => new SecretPluginPort(p.Name, (int)p.Protocol, p.TargetPort, p.PublishedPort, (int)p.PublishMode))]);
+    public static SecretPluginEndpoint Of(EndpointSpec spec) =>
+        new(
+            (int)spec.Mode,
+            [
+                .. spec.Ports.Select(static p => new SecretPluginPort(
+                    p.Name,
+                    (int)p.Protocol,
+                    p.TargetPort,
+                    p.PublishedPort,
+                    (int)p.PublishMode
+                )),
+            ]
+        );
 }
 
 /// <summary>A published port.</summary>

@@ -23,86 +23,142 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
     public void AddTo(Meter meter)
     {
         meter.CreateObservableGauge(
-            "swarm.manager.leading", () => OfManager(static m => m.Writer.IsLeading ? 1 : 0), "{manager}",
-            "1 if this manager is the leader, otherwise 0");
+            "swarm.manager.leading",
+            () => OfManager(static m => m.Writer.IsLeading ? 1 : 0),
+            "{manager}",
+            "1 if this manager is the leader, otherwise 0"
+        );
         meter.CreateObservableGauge(
-            "swarm.manager.nodes.connected", () => OfManager(static m => m.DispatcherStatistics.ConnectedNodes), "{node}",
-            "Nodes that have a session with this manager");
+            "swarm.manager.nodes.connected",
+            () => OfManager(static m => m.DispatcherStatistics.ConnectedNodes),
+            "{node}",
+            "Nodes that have a session with this manager"
+        );
         meter.CreateObservableCounter(
-            "swarm.manager.nodes.lost", () => OfManager(static m => m.DispatcherStatistics.LostNodes), "{node}",
-            "Nodes that became DOWN because their heartbeats were missing");
+            "swarm.manager.nodes.lost",
+            () => OfManager(static m => m.DispatcherStatistics.LostNodes),
+            "{node}",
+            "Nodes that became DOWN because their heartbeats were missing"
+        );
         meter.CreateObservableGauge(
-            "swarm.manager.networks.nodes", () => OfManager(static m => m.NetworkStreamStatistics.FollowingNodes), "{node}",
-            "Nodes that receive the content of their networks; only the leader sends it");
+            "swarm.manager.networks.nodes",
+            () => OfManager(static m => m.NetworkStreamStatistics.FollowingNodes),
+            "{node}",
+            "Nodes that receive the content of their networks; only the leader sends it"
+        );
         meter.CreateObservableCounter(
-            "swarm.manager.networks.changes", () => OfManager(static m => m.NetworkStreamStatistics.ChangesSent), "{change}",
-            "Changes of tasks, services, nodes and networks that this manager sent to nodes");
+            "swarm.manager.networks.changes",
+            () => OfManager(static m => m.NetworkStreamStatistics.ChangesSent),
+            "{change}",
+            "Changes of tasks, services, nodes and networks that this manager sent to nodes"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.managers", () => OfCluster("state", static m => m.ManagerStatuses.Members.CountBy(static s => s.Reachability)),
-            "{manager}", "Managers by reachability");
+            "swarm.cluster.managers",
+            () => OfCluster("state", static m => m.ManagerStatuses.Members.CountBy(static s => s.Reachability)),
+            "{manager}",
+            "Managers by reachability"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.nodes", () => OfState("state", static s => s.All<Node>().CountBy(static n => n.Status?.State ?? default)),
-            "{node}", "Nodes by state");
+            "swarm.cluster.nodes",
+            () => OfState("state", static s => s.All<Node>().CountBy(static n => n.Status?.State ?? default)),
+            "{node}",
+            "Nodes by state"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.services", () => OfManager(static m => m.Writer.IsLeading ? m.Writer.Committed.Count<Service>() : null),
-            "{service}", "Services");
+            "swarm.cluster.services",
+            () => OfManager(static m => m.Writer.IsLeading ? m.Writer.Committed.Count<Service>() : null),
+            "{service}",
+            "Services"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.updates", () => OfState("state", CountUpdates), "{service}", "Services with an incomplete update, by its state");
+            "swarm.cluster.updates",
+            () => OfState("state", CountUpdates),
+            "{service}",
+            "Services with an incomplete update, by its state"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.tasks", () => OfState("state", static s => s.All<ClusterTask>().CountBy(static t => t.Status?.State ?? default)),
-            "{task}", "Tasks by state");
+            "swarm.cluster.tasks",
+            () => OfState("state", static s => s.All<ClusterTask>().CountBy(static t => t.Status?.State ?? default)),
+            "{task}",
+            "Tasks by state"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.tasks.pending", () => OfState("reason", CountPending), "{task}",
-            "Tasks without a suitable node, by their main reason");
+            "swarm.cluster.tasks.pending",
+            () => OfState("reason", CountPending),
+            "{task}",
+            "Tasks without a suitable node, by their main reason"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.tasks.crashing", () => OfManager(m => m.Writer.IsLeading ? CountCrashing(m.Writer.Committed) : null), "{task}",
-            "Tasks in a crash loop: they were restarted at least 3 times in a row");
+            "swarm.cluster.tasks.crashing",
+            () => OfManager(m => m.Writer.IsLeading ? CountCrashing(m.Writer.Committed) : null),
+            "{task}",
+            "Tasks in a crash loop: they were restarted at least 3 times in a row"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.scaling.replicas", ScaledReplicasOfServices, "{task}", "Replicas that scaling chose, for each service that scales by itself");
+            "swarm.cluster.scaling.replicas",
+            ScaledReplicasOfServices,
+            "{task}",
+            "Replicas that scaling chose, for each service that scales by itself"
+        );
         meter.CreateObservableGauge(
-            "swarm.cluster.problems", Problems, "{problem}", "Problems that an operator must solve, with the name of the node or the service");
-        meter.CreateObservableGauge(
-            "swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
+            "swarm.cluster.problems",
+            Problems,
+            "{problem}",
+            "Problems that an operator must solve, with the name of the node or the service"
+        );
+        meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
     }
 
-    private IEnumerable<Measurement<long>> ScaledReplicasOfServices() => manager() is { Writer.IsLeading: true } leader
-        ? leader.Writer.Committed.All<Service>().Where(static s => ScaledReplicas.FindRange(s.Spec) is not null)
-            .Select(s => new Measurement<long>((long)s.Spec.Replicated.Replicas, [.. node(), new("service", s.Spec.Annotations.Name)]))
-        : [];
+    private IEnumerable<Measurement<long>> ScaledReplicasOfServices() =>
+        manager() is { Writer.IsLeading: true } leader
+            ? leader
+                .Writer.Committed.All<Service>()
+                .Where(static s => ScaledReplicas.FindRange(s.Spec) is not null)
+                .Select(s => new Measurement<long>((long)s.Spec.Replicated.Replicas, [.. node(), new("service", s.Spec.Annotations.Name)]))
+            : [];
 
-    private IEnumerable<Measurement<long>> Problems() => manager() is { Writer.IsLeading: true } leader
-        ? ClusterProblems.Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow()).Select(p => new Measurement<long>(
-            p.Value, [.. node(), new("problem", p.Key.Kind), new("node", p.Key.Node), new("service", p.Key.Service)]))
-        : [];
+    private IEnumerable<Measurement<long>> Problems() =>
+        manager() is { Writer.IsLeading: true } leader
+            ? ClusterProblems
+                .Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow())
+                .Select(p => new Measurement<long>(
+                    p.Value,
+                    [.. node(), new("problem", p.Key.Kind), new("node", p.Key.Node), new("service", p.Key.Service)]
+                ))
+            : [];
 
     private static IEnumerable<KeyValuePair<string, int>> CountPending(StoreView state) =>
         state.All<ClusterTask>().Select(PendingReason.MainOf).Where(static r => r.Length > 0).CountBy(static r => r);
 
-    private static IEnumerable<KeyValuePair<string, int>> CountUpdates(StoreView state) => state.All<Service>()
-        .Select(static s => s.UpdateStatus?.State switch
-        {
-            UpdateState.Updating => "updating",
-            UpdateState.Paused => "paused",
-            UpdateState.RollbackStarted => "rollback",
-            UpdateState.RollbackPaused => "rollback-paused",
-            _ => "",
-        })
-        .Where(static s => s.Length > 0)
-        .CountBy(static s => s);
+    private static IEnumerable<KeyValuePair<string, int>> CountUpdates(StoreView state) =>
+        state
+            .All<Service>()
+            .Select(static s =>
+                s.UpdateStatus?.State switch
+                {
+                    UpdateState.Updating => "updating",
+                    UpdateState.Paused => "paused",
+                    UpdateState.RollbackStarted => "rollback",
+                    UpdateState.RollbackPaused => "rollback-paused",
+                    _ => "",
+                }
+            )
+            .Where(static s => s.Length > 0)
+            .CountBy(static s => s);
 
     private static IEnumerable<KeyValuePair<string, int>> CountObjects(StoreView state) =>
-    [
-        new("cluster", state.Count<Cluster>()),
-        new("config", state.Count<Config>()),
-        new("extension", state.Count<Extension>()),
-        new("network", state.Count<Network>()),
-        new("node", state.Count<Node>()),
-        new("resource", state.Count<Resource>()),
-        new("secret", state.Count<Secret>()),
-        new("service", state.Count<Service>()),
-        new("task", state.Count<ClusterTask>()),
-        new("volume", state.Count<Volume>()),
-    ];
+        [
+            new("cluster", state.Count<Cluster>()),
+            new("config", state.Count<Config>()),
+            new("extension", state.Count<Extension>()),
+            new("network", state.Count<Network>()),
+            new("node", state.Count<Node>()),
+            new("resource", state.Count<Resource>()),
+            new("secret", state.Count<Secret>()),
+            new("service", state.Count<Service>()),
+            new("task", state.Count<ClusterTask>()),
+            new("volume", state.Count<Volume>()),
+        ];
 
     private long CountCrashing(StoreView state)
     {
@@ -118,9 +174,9 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         where TKey : notnull => OfCluster(label, m => count(m.Writer.Committed));
 
     private IEnumerable<Measurement<long>> OfCluster<TKey>(string label, Func<SwarmManager, IEnumerable<KeyValuePair<TKey, int>>> count)
-        where TKey : notnull => manager() is { Writer.IsLeading: true } leader
-            ? count(leader).Select(c => new Measurement<long>(
-                c.Value, [.. node(), new(label, c.Key.ToString()!.ToLowerInvariant())]))
+        where TKey : notnull =>
+        manager() is { Writer.IsLeading: true } leader
+            ? count(leader).Select(c => new Measurement<long>(c.Value, [.. node(), new(label, c.Key.ToString()!.ToLowerInvariant())]))
             : [];
 }
 
@@ -137,13 +193,30 @@ internal static class ClusterProblems
     private const int MaxPerKind = 100;
 
     /// <summary>Gets the problems, each with the number of affected tasks, or 1 for the problem of a node.</summary>
-    public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(StoreView state, IEnumerable<ManagerMember> managers, DateTimeOffset now) =>
-        state.All<Node>().SelectMany(OfNode)
-            .Concat(managers.Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
-                .Select(m => new ClusterProblem("manager-unreachable", state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId, "")))
+    public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(
+        StoreView state,
+        IEnumerable<ManagerMember> managers,
+        DateTimeOffset now
+    ) =>
+        state
+            .All<Node>()
+            .SelectMany(OfNode)
+            .Concat(
+                managers
+                    .Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
+                    .Select(m => new ClusterProblem(
+                        "manager-unreachable",
+                        state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId,
+                        ""
+                    ))
+            )
             .Concat(state.All<Service>().SelectMany(OfService))
-            .Concat(state.All<Service>().Where(s => ScalingWrite.ReadStatus(state, s.Id).Problem.Length > 0)
-                .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name)))
+            .Concat(
+                state
+                    .All<Service>()
+                    .Where(s => ScalingWrite.ReadStatus(state, s.Id).Problem.Length > 0)
+                    .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name))
+            )
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)

@@ -31,7 +31,12 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
         public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (logLevel < LogLevel.Information || !inner.IsEnabled(logLevel))
             {
@@ -95,7 +100,9 @@ internal sealed class LineLimit(TimeProvider time)
             double left = exists ? Math.Min(Burst, budget.Left + (time.GetElapsedTime(budget.Counted, now) / Interval)) : Burst;
             bool isWritten = left >= 1;
             budget = new Budget(isWritten ? left - 1 : left, now);
-            return !isWritten ? LineUse.Hidden : budget.Left < 1 ? LineUse.LastOfMany : LineUse.Written;
+            return !isWritten ? LineUse.Hidden
+                : budget.Left < 1 ? LineUse.LastOfMany
+                : LineUse.Written;
         }
     }
 

@@ -59,11 +59,18 @@ internal sealed class NodeTelemetry : IDisposable
         _swarmKitMeter = meters?.Create(new MeterOptions(SwarmTelemetry.SwarmKit)) ?? new Meter(SwarmTelemetry.SwarmKit);
         new SwarmKitMetrics(
             () => Manager(),
-            () => (_context.Credentials.Current?.Organization ?? "", _context.Credentials.Current?.NodeId ?? "")).AddTo(_swarmKitMeter);
+            () => (_context.Credentials.Current?.Organization ?? "", _context.Credentials.Current?.NodeId ?? "")
+        ).AddTo(_swarmKitMeter);
         TaskStarts = new TaskStarts(
             _meter.CreateHistogram(
-                "swarm.cluster.task.start.duration", "s", "Time from the creation of a task until it runs", null, StartDurations),
-            NodeTags);
+                "swarm.cluster.task.start.duration",
+                "s",
+                "Time from the creation of a task until it runs",
+                null,
+                StartDurations
+            ),
+            NodeTags
+        );
         new ClusterMetrics(() => Phase == SwarmNodePhase.Running ? Manager() : null, NodeTags, context.Time).AddTo(_meter);
     }
 
@@ -128,7 +135,8 @@ internal sealed class NodeTelemetry : IDisposable
             Phase == SwarmNodePhase.Running ? session.Manager : "",
             manager is not null,
             manager is not null && manager.ManagerStatuses.Members.Any(m => m.IsLeader),
-            session.Problem)
+            session.Problem
+        )
         {
             State = State,
             StateReason = StateReason.Length == 0 && Phase == SwarmNodePhase.Starting ? _context.WaitReason : StateReason,
@@ -157,9 +165,10 @@ internal sealed class NodeTelemetry : IDisposable
     }
 
     // A single entry is a DNS name, which has at least three addresses. The number of managers is odd.
-    private static int CountExpectedManagers(SwarmNodeOptions options) => options is { Peers.Count: > 0 and var peers, Managers: { } wanted }
-        ? Math.Min(wanted, peers == 1 ? 3 : peers - 1 + (peers % 2))
-        : 0;
+    private static int CountExpectedManagers(SwarmNodeOptions options) =>
+        options is { Peers.Count: > 0 and var peers, Managers: { } wanted }
+            ? Math.Min(wanted, peers == 1 ? 3 : peers - 1 + (peers % 2))
+            : 0;
 
     private KeyValuePair<string, object?>[] NodeTags() =>
         [new("swarm.node.id", _context.Credentials.Current?.NodeId ?? ""), new("swarm.node.name", _context.Options.NodeName)];
@@ -167,12 +176,18 @@ internal sealed class NodeTelemetry : IDisposable
     private IEnumerable<Measurement<long>> Ready() =>
         Phase == SwarmNodePhase.Stopped ? [] : [new Measurement<long>(Status().IsReady ? 1 : 0, NodeTags())];
 
-    private IEnumerable<Measurement<long>> Tasks() => Agent() is not { } agent ? [] : agent.TaskCounts.Select(
-        c => new Measurement<long>(c.Value, [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]));
+    private IEnumerable<Measurement<long>> Tasks() =>
+        Agent() is not { } agent
+            ? []
+            : agent.TaskCounts.Select(c => new Measurement<long>(
+                c.Value,
+                [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]
+            ));
 
-    private IEnumerable<Measurement<double>> CertificateRemaining() => _context.Credentials.Current is { } current
-        ? [new Measurement<double>((current.NotAfter - _context.Time.GetUtcNow()).TotalSeconds, NodeTags())]
-        : [];
+    private IEnumerable<Measurement<double>> CertificateRemaining() =>
+        _context.Credentials.Current is { } current
+            ? [new Measurement<double>((current.NotAfter - _context.Time.GetUtcNow()).TotalSeconds, NodeTags())]
+            : [];
 
     private sealed record SessionState(string Manager, string Problem);
 }

@@ -23,17 +23,23 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
         meter.CreateObservableGauge("swarm_node_info", GetInfo, null, "Information related to the swarm");
         meter.CreateObservableGauge("swarm_node_manager", () => manager() is null ? 0 : 1, null, "Whether this node is a manager or not");
         meter.CreateObservableGauge(
-            "swarm_manager_leader", () => manager()?.Writer.IsLeading == true ? 1 : 0, null, "Indicates if this manager node is a leader");
+            "swarm_manager_leader",
+            () => manager()?.Writer.IsLeading == true ? 1 : 0,
+            null,
+            "Indicates if this manager node is a leader"
+        );
         meter.CreateObservableGauge(
             "swarm_manager_nodes",
             () => CountStates(NodeStates, static s => s.All<Node>().CountBy(static n => (n.Status?.State ?? default).ToString())),
             null,
-            "The number of nodes");
+            "The number of nodes"
+        );
         meter.CreateObservableGauge(
             "swarm_manager_tasks_total",
             () => CountStates(TaskStates, static s => s.All<ClusterTask>().CountBy(static t => (t.Status?.State ?? default).ToString())),
             null,
-            "The number of tasks in the cluster object store");
+            "The number of tasks in the cluster object store"
+        );
         AddCount<Service>(meter, "services");
         AddCount<Network>(meter, "networks");
         AddCount<Secret>(meter, "secrets");
@@ -41,19 +47,27 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
     }
 
     private void AddCount<T>(Meter meter, string kind)
-        where T : class, IStoreObject => meter.CreateObservableGauge(
+        where T : class, IStoreObject =>
+        meter.CreateObservableGauge(
             $"swarm_manager_{kind}_total",
             () => (long)(manager()?.Writer.Committed.Count<T>() ?? 0),
             null,
-            $"The number of {kind} in the cluster object store");
+            $"The number of {kind} in the cluster object store"
+        );
 
     private IEnumerable<Measurement<int>> GetInfo()
     {
         (string clusterId, string nodeId) = node();
         return nodeId.Length == 0
             ? []
-            : [new Measurement<int>(
-                1, new KeyValuePair<string, object?>("swarm_id", clusterId), new KeyValuePair<string, object?>("node_id", nodeId))];
+            :
+            [
+                new Measurement<int>(
+                    1,
+                    new KeyValuePair<string, object?>("swarm_id", clusterId),
+                    new KeyValuePair<string, object?>("node_id", nodeId)
+                ),
+            ];
     }
 
     private IEnumerable<Measurement<int>> CountStates(string[] states, Func<StoreView, IEnumerable<KeyValuePair<string, int>>> count)
@@ -61,6 +75,9 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
         Dictionary<string, int> counts = manager() is { } running
             ? new(count(running.Writer.Committed), StringComparer.OrdinalIgnoreCase)
             : [];
-        return states.Select(state => new Measurement<int>(counts.GetValueOrDefault(state), new KeyValuePair<string, object?>("state", state)));
+        return states.Select(state => new Measurement<int>(
+            counts.GetValueOrDefault(state),
+            new KeyValuePair<string, object?>("state", state)
+        ));
     }
 }

@@ -83,7 +83,12 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
             return;
         }
 
-        using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.task.schedule", ActivityKind.Internal, cause, startTime: start);
+        using Activity? activity = NodeTelemetry.Activities.StartActivity(
+            "swarm.task.schedule",
+            ActivityKind.Internal,
+            cause,
+            startTime: start
+        );
         activity?.SetTag("swarm.task.id", task.Id).SetTag("swarm.service.id", task.ServiceId).SetTag("swarm.node.id", task.NodeId);
         activity?.SetEndTime(now.UtcDateTime);
     }

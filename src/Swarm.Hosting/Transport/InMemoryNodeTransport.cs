@@ -12,7 +12,11 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
 {
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
 
-    public async Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken)
+    public async Task<IAsyncDisposable> ServeAsync(
+        RpcServerOptions options,
+        NodeCredentialsSource credentials,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -32,9 +36,15 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
 
             if (options.ControlSocketPath is not null)
             {
-                listeners.Add(host.Listen(
-                    RpcAddress.FromSocketPath(options.ControlSocketPath), options.LocalServices, credentials, services,
-                        new InMemoryListenOptions { IsLocal = true }));
+                listeners.Add(
+                    host.Listen(
+                        RpcAddress.FromSocketPath(options.ControlSocketPath),
+                        options.LocalServices,
+                        credentials,
+                        services,
+                        new InMemoryListenOptions { IsLocal = true }
+                    )
+                );
             }
 
             return new Listeners(listeners);

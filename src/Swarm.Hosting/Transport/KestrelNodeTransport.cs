@@ -17,7 +17,11 @@ public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILogge
     public IRpcConnector CreateConnector(RpcTrust trust) => _grpc.CreateConnector(trust);
 
     /// <inheritdoc/>
-    public async Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken)
+    public async Task<IAsyncDisposable> ServeAsync(
+        RpcServerOptions options,
+        NodeCredentialsSource credentials,
+        CancellationToken cancellationToken
+    )
     {
         var server = new RpcServer(options, credentials, loggers);
         try

@@ -34,9 +34,8 @@ internal sealed class ManagerAddress(Func<SwarmNodeOptions> getOptions, INodeTra
     public void Select()
     {
         IPEndPoint listen = RpcAddress.ParseListen(getOptions().Listen);
-        _selected = listen.Port == 0
-            ? new IPEndPoint(listen.Address, transport.SelectPort(listen.Address, identity.LoadPort())).ToString()
-            : null;
+        _selected =
+            listen.Port == 0 ? new IPEndPoint(listen.Address, transport.SelectPort(listen.Address, identity.LoadPort())).ToString() : null;
         _advertised = null;
     }
 

@@ -22,7 +22,8 @@ internal static class NodeAddresses
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"the transport of this manager needs a fixed port, but the address is {listen}. "
-                    + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Listen).");
+                    + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Listen)."
+            );
         }
 
         return GetOfferedAddress(advertise, listen);
@@ -37,7 +38,9 @@ internal static class NodeAddresses
         }
 
         IPEndPoint endpoint = RpcAddress.ParseListen(listen);
-        return IsWildcard(endpoint.Address) ? new IPEndPoint(FirstAddress(endpoint.AddressFamily), endpoint.Port).ToString() : endpoint.ToString();
+        return IsWildcard(endpoint.Address)
+            ? new IPEndPoint(FirstAddress(endpoint.AddressFamily), endpoint.Port).ToString()
+            : endpoint.ToString();
     }
 
     /// <summary>Checks whether a node with these options advertises an address.</summary>
@@ -49,7 +52,10 @@ internal static class NodeAddresses
     {
         IPEndPoint endpoint = RpcAddress.ParseListen(listen);
         return IsWildcard(endpoint.Address)
-            ? new IPEndPoint(endpoint.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback, endpoint.Port).ToString()
+            ? new IPEndPoint(
+                endpoint.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback,
+                endpoint.Port
+            ).ToString()
             : endpoint.ToString();
     }
 
@@ -104,7 +110,8 @@ internal static class NodeAddresses
                 SwarmErrorCode.FailedPrecondition,
                 $"cannot listen on {address}: {e.Message.TrimEnd('.')}. "
                     + "Set --listen-remote-api (in C#: SwarmNodeOptions.Listen) to an address of this machine.",
-                e);
+                e
+            );
         }
     }
 
@@ -119,13 +126,17 @@ internal static class NodeAddresses
         {
             return IsWildcard(address)
                 ? throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"other nodes cannot send to {text}. Use one address of this machine ({Option})")
+                    SwarmErrorCode.InvalidArgument,
+                    $"other nodes cannot send to {text}. Use one address of this machine ({Option})"
+                )
                 : address.ToString();
         }
 
         NetworkInterface found = NetworkInterface.GetAllNetworkInterfaces().FirstOrDefault(i => i.Name == text)
             ?? throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"'{text}' is neither an IP address nor a network interface of this machine ({Option})");
+                SwarmErrorCode.InvalidArgument,
+                $"'{text}' is neither an IP address nor a network interface of this machine ({Option})"
+            );
         IPAddress[] all = [.. found.GetIPProperties().UnicastAddresses.Select(static a => a.Address).Where(static a => !a.IsIPv6LinkLocal)];
         IPAddress[] preferred = Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork);
         preferred = preferred.Length > 0 ? preferred : all;
@@ -133,7 +144,8 @@ internal static class NodeAddresses
             ? preferred[0].ToString()
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"interface {text} has {preferred.Length} addresses. Use one IP address instead of the interface ({Option})");
+                $"interface {text} has {preferred.Length} addresses. Use one IP address instead of the interface ({Option})"
+            );
     }
 
     /// <summary>Throws if an address does not have the form HOST:PORT.</summary>
@@ -155,11 +167,13 @@ internal static class NodeAddresses
     private static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
 
     // Bridges come last. Most of them connect only the containers of this machine, such as docker0.
-    private static IPAddress FirstAddress(AddressFamily family) => NetworkInterface.GetAllNetworkInterfaces()
-        .Where(i => i.OperationalStatus == OperationalStatus.Up && i.NetworkInterfaceType != NetworkInterfaceType.Loopback)
-        .OrderBy(static i => Directory.Exists($"/sys/class/net/{i.Name}/bridge"))
-        .SelectMany(i => i.GetIPProperties().UnicastAddresses)
-        .Select(a => a.Address)
-        .FirstOrDefault(a => a.AddressFamily == family && !IsLinkLocal(a))
+    private static IPAddress FirstAddress(AddressFamily family) =>
+        NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Where(i => i.OperationalStatus == OperationalStatus.Up && i.NetworkInterfaceType != NetworkInterfaceType.Loopback)
+            .OrderBy(static i => Directory.Exists($"/sys/class/net/{i.Name}/bridge"))
+            .SelectMany(i => i.GetIPProperties().UnicastAddresses)
+            .Select(a => a.Address)
+            .FirstOrDefault(a => a.AddressFamily == family && !IsLinkLocal(a))
         ?? (family == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Loopback : IPAddress.Loopback);
 }

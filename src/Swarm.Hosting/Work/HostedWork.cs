@@ -21,7 +21,9 @@ internal static class HostedWork
     /// <param name="stop">Requests the service to stop.</param>
     /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
     public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        InProcessTaskContext context, CancellationToken stop)
+        InProcessTaskContext context,
+        CancellationToken stop
+    )
         where T : class, IHostedService
     {
         try
@@ -40,14 +42,18 @@ internal static class HostedWork
     /// <param name="stop">Requests the service to stop.</param>
     /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>
     public static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        IServiceProvider services, CancellationToken stop)
+        IServiceProvider services,
+        CancellationToken stop
+    )
         where T : class, IHostedService
     {
         T service = ActivatorUtilities.CreateInstance<T>(services);
 
         // A background service runs on the thread pool. So it can continue after its node, but not after its host.
         using var end = CancellationTokenSource.CreateLinkedTokenSource(
-            stop, services.GetService<IHostApplicationLifetime>()?.ApplicationStopped ?? CancellationToken.None);
+            stop,
+            services.GetService<IHostApplicationLifetime>()?.ApplicationStopped ?? CancellationToken.None
+        );
         try
         {
             await RunAsync(service, stop, end.Token);
@@ -94,7 +100,9 @@ internal sealed class ScopeValue<T>
     public static void AddTo(IServiceCollection services, string method)
     {
         services.TryAddScoped<ScopeValue<T>>();
-        services.TryAddScoped(scope => scope.GetRequiredService<ScopeValue<T>>().Value
-            ?? throw new InvalidOperationException($"{typeof(T).Name} is only available in work that was added with {method}."));
+        services.TryAddScoped(scope =>
+            scope.GetRequiredService<ScopeValue<T>>().Value
+            ?? throw new InvalidOperationException($"{typeof(T).Name} is only available in work that was added with {method}.")
+        );
     }
 }

@@ -89,7 +89,8 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
     {
         string? informational = program?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion;
         return TryParse(informational, out ProgramVersion? version) || TryParse(program?.GetName().Version?.ToString(), out version)
-            ? version : new ProgramVersion(new int[MaxNumbers], []);
+            ? version
+            : new ProgramVersion(new int[MaxNumbers], []);
     }
 
     private static bool IsIdentifier(string text) => text.Length > 0 && text.All(static c => char.IsAsciiLetterOrDigit(c) || c == '-');

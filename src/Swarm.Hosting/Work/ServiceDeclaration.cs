@@ -74,20 +74,22 @@ internal sealed class ServiceDeclaration
         int order = _version.CompareTo(version);
         return order > 0 ? DeclarationStatus.Newer
             : order < 0 ? DeclarationStatus.Outdated
-            : label[1] == _digest ? DeclarationStatus.Current : DeclarationStatus.Changed;
+            : label[1] == _digest ? DeclarationStatus.Current
+            : DeclarationStatus.Changed;
     }
 
     /// <summary>
     /// Gets whether the declaration replaces the service in the cluster. A higher version always does. During development, and with the
     /// default version, nobody increases the version. There, the program that was started last wins.
     /// </summary>
-    public bool Replaces(ServiceSpec stored, ProgramStart start) => GetStatus(stored) switch
-    {
-        DeclarationStatus.Newer => true,
-        DeclarationStatus.Changed => IsUnversioned(start) && IsLater(start, stored),
-        DeclarationStatus.Outdated => start.IsDevelopment && IsLater(start, stored),
-        _ => false,
-    };
+    public bool Replaces(ServiceSpec stored, ProgramStart start) =>
+        GetStatus(stored) switch
+        {
+            DeclarationStatus.Newer => true,
+            DeclarationStatus.Changed => IsUnversioned(start) && IsLater(start, stored),
+            DeclarationStatus.Outdated => start.IsDevelopment && IsLater(start, stored),
+            _ => false,
+        };
 
     /// <summary>Creates the spec that this program writes to the cluster.</summary>
     public ServiceSpec CreateSpec(ProgramStart start)
@@ -135,7 +137,8 @@ internal sealed class ServiceDeclaration
     private bool IsUnversioned(ProgramStart start) => start.IsDevelopment || _version.IsDefault;
 
     // A program that starts now needs no clock. But a worker with old code can become a manager after weeks, and must not win then.
-    private static bool IsLater(ProgramStart start, ServiceSpec stored) => start.IsNow
+    private static bool IsLater(ProgramStart start, ServiceSpec stored) =>
+        start.IsNow
         || !long.TryParse(stored.Annotations.Labels.GetValueOrDefault(StartLabel), CultureInfo.InvariantCulture, out long other)
         || start.Time.ToUnixTimeMilliseconds() > other;
 

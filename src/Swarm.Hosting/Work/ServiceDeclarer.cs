@@ -14,7 +14,11 @@ namespace Swarm.Hosting;
 /// service of a newer program. <see cref="ServiceDeclaration.Replaces"/> has the exceptions.
 /// </summary>
 internal sealed class ServiceDeclarer(
-    IEnumerable<ServiceDeclaration> declarations, TimeProvider time, ILogger<SwarmNode> logger, IHostEnvironment? environment = null)
+    IEnumerable<ServiceDeclaration> declarations,
+    TimeProvider time,
+    ILogger<SwarmNode> logger,
+    IHostEnvironment? environment = null
+)
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
@@ -65,8 +69,13 @@ internal sealed class ServiceDeclarer(
     /// Gets whether the services can be written later without a change of the program: the cluster has no leader yet, or a service needs a
     /// secret, config or network that does not exist yet.
     /// </summary>
-    public static bool CanSucceedLater(SwarmException error) => error.Code is SwarmErrorCode.NotFound
-        or SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.DeadlineExceeded;
+    public static bool CanSucceedLater(SwarmException error) =>
+        error.Code
+            is SwarmErrorCode.NotFound
+                or SwarmErrorCode.Unavailable
+                or SwarmErrorCode.NotLeader
+                or SwarmErrorCode.OutcomeUnknown
+                or SwarmErrorCode.DeadlineExceeded;
 
     /// <summary>
     /// Writes the declared services after the start of the node. An error cannot end the start of the host any longer. So this method logs
@@ -140,26 +149,41 @@ internal sealed class ServiceDeclarer(
 /// <summary>Log messages of declared services. Event ids and names are part of the public contract.</summary>
 internal static partial class DeclarationLog
 {
-    [LoggerMessage(EventId = 50, Level = LogLevel.Information,
-        Message = "updated the declared service {Service} to the settings of this program (version {Version})")]
+    [LoggerMessage(
+        EventId = 50,
+        Level = LogLevel.Information,
+        Message = "updated the declared service {Service} to the settings of this program (version {Version})"
+    )]
     public static partial void ServiceUpdated(ILogger logger, string service, string version);
 
-    [LoggerMessage(EventId = 51, Level = LogLevel.Information,
-        Message = "the cluster has a newer version of the declared service {Service}, so version {Version} of this program has no effect")]
+    [LoggerMessage(
+        EventId = 51,
+        Level = LogLevel.Information,
+        Message = "the cluster has a newer version of the declared service {Service}, so version {Version} of this program has no effect"
+    )]
     public static partial void DeclarationOutdated(ILogger logger, string service, string version);
 
-    [LoggerMessage(EventId = 52, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 52,
+        Level = LogLevel.Warning,
         Message = "the program declares the service {Service} with a new spec, but with the same version {Version}. "
-            + "So the cluster keeps the old spec. Increase the version of the program, or set a higher version in the declaration")]
+            + "So the cluster keeps the old spec. Increase the version of the program, or set a higher version in the declaration"
+    )]
     public static partial void DeclarationIgnored(ILogger logger, string service, string version);
 
-    [LoggerMessage(EventId = 53, Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 53,
+        Level = LogLevel.Warning,
         Message = "the program declares the service {Service}, but the cluster has a service with this name that no program declared. "
-            + "So the declaration has no effect. Rename one of them, or remove the service from the cluster and start this program again")]
+            + "So the declaration has no effect. Rename one of them, or remove the service from the cluster and start this program again"
+    )]
     public static partial void ServiceForeign(ILogger logger, string service);
 
-    [LoggerMessage(EventId = 54, Level = LogLevel.Error,
-        Message = "the manager could not write the declared services ({Reason}). It tries again in {Wait}")]
+    [LoggerMessage(
+        EventId = 54,
+        Level = LogLevel.Error,
+        Message = "the manager could not write the declared services ({Reason}). It tries again in {Wait}"
+    )]
     public static partial void NotDeclared(ILogger logger, string reason, string wait);
 
     [LoggerMessage(EventId = 55, Level = LogLevel.Error, Message = "the task {Task} has failed")]

@@ -62,7 +62,8 @@ public static class SwarmBuilderJobExtensions
         int retries = 3,
         TimeSpan? timeLimit = null,
         string? version = null,
-        Action<ServiceBuilder>? configure = null)
+        Action<ServiceBuilder>? configure = null
+    )
         where T : BackgroundService
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -71,7 +72,11 @@ public static class SwarmBuilderJobExtensions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(retries, MaxRetries);
         if (timeLimit <= TimeSpan.Zero || timeLimit > MaxTimeLimit)
         {
-            throw new ArgumentOutOfRangeException(nameof(timeLimit), timeLimit, "Use a time above 0 and up to 30 days, or null for no limit.");
+            throw new ArgumentOutOfRangeException(
+                nameof(timeLimit),
+                timeLimit,
+                "Use a time above 0 and up to 30 days, or null for no limit."
+            );
         }
 
         ServiceBuilder job = ServiceBuilder.ReplicatedJob(name).Work(name).Label(JobRuns.OnRequestLabel, "true").KeepRuns(KeptRuns);
@@ -96,7 +101,10 @@ public static class SwarmBuilderJobExtensions
     }
 
     private static async Task RunAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        InProcessTaskContext task, TimeSpan? timeLimit, CancellationToken stop)
+        InProcessTaskContext task,
+        TimeSpan? timeLimit,
+        CancellationToken stop
+    )
         where T : BackgroundService
     {
         using var limit = new CancellationTokenSource(timeLimit ?? Timeout.InfiniteTimeSpan, task.Time);
@@ -107,7 +115,8 @@ public static class SwarmBuilderJobExtensions
             task.Services.GetRequiredService<ScopeValue<JobContext>>().Value = CreateContext(task);
 
             // Code cannot be killed. But work that ignores its token must not prevent all later runs.
-            await HostedWork.RunAsync<T>(task.Services, end.Token)
+            await HostedWork
+                .RunAsync<T>(task.Services, end.Token)
                 .WaitAsync(timeLimit + SwarmDefaults.StopGracePeriod ?? Timeout.InfiniteTimeSpan, task.Time, CancellationToken.None);
 
             // Work that returns because of its token has not completed.
@@ -115,7 +124,10 @@ public static class SwarmBuilderJobExtensions
         }
         catch (Exception e) when (limit.IsCancellationRequested)
         {
-            var error = new TimeoutException($"the job has exceeded its time limit of {GoDuration.Format(timeLimit.GetValueOrDefault())}", e);
+            var error = new TimeoutException(
+                $"the job has exceeded its time limit of {GoDuration.Format(timeLimit.GetValueOrDefault())}",
+                e
+            );
             DeclarationLog.WorkFailed(task.Services.GetRequiredService<ILogger<T>>(), task.TaskName, error);
             throw error;
         }
@@ -132,8 +144,15 @@ public static class SwarmBuilderJobExtensions
     }
 
     private static JobContext CreateContext(InProcessTaskContext task) =>
-        long.TryParse(LabelValues.Find(task.Task.Annotations, JobRuns.NumberLabel), NumberStyles.None, CultureInfo.InvariantCulture, out long number)
+        long.TryParse(
+            LabelValues.Find(task.Task.Annotations, JobRuns.NumberLabel),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out long number
+        )
             ? new JobContext(task.WorkName, LabelValues.Find(task.Task.Annotations, JobRuns.ArgumentLabel) ?? "", number)
             : throw new SwarmException(
-                SwarmErrorCode.Unimplemented, "the manager that started this run does not support AddJob. Upgrade all managers");
+                SwarmErrorCode.Unimplemented,
+                "the manager that started this run does not support AddJob. Upgrade all managers"
+            );
 }

@@ -45,7 +45,12 @@ public static class SwarmBuilderWorkExtensions
     /// A setting of the service is not valid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
     /// </exception>
     public static ISwarmBuilder AddWork<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder, string name, int replicas = 1, string? version = null, Action<ServiceBuilder>? configure = null)
+        this ISwarmBuilder builder,
+        string name,
+        int replicas = 1,
+        string? version = null,
+        Action<ServiceBuilder>? configure = null
+    )
         where T : class, IHostedService
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -56,10 +61,10 @@ public static class SwarmBuilderWorkExtensions
         ScopeValue<InProcessTaskContext>.AddTo(builder.Services, nameof(AddWork));
         return builder
             .UseInProcessExecutor(executor => executor.Register(name, static (context, stop) =>
-            {
-                context.Services.GetRequiredService<ScopeValue<InProcessTaskContext>>().Value = context;
-                return HostedWork.RunAsync<T>(context, stop);
-            }))
+                {
+                    context.Services.GetRequiredService<ScopeValue<InProcessTaskContext>>().Value = context;
+                    return HostedWork.RunAsync<T>(context, stop);
+                }))
             .DeclareService(spec, version);
     }
 
@@ -136,7 +141,11 @@ public static class SwarmBuilderWorkExtensions
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
     public static ISwarmBuilder ScaleOn(
-        this ISwarmBuilder builder, Func<IServiceProvider, CancellationToken, Task<double>> total, double perReplica, int? maxReplicas = null)
+        this ISwarmBuilder builder,
+        Func<IServiceProvider, CancellationToken, Task<double>> total,
+        double perReplica,
+        int? maxReplicas = null
+    )
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(total);
@@ -148,7 +157,8 @@ public static class SwarmBuilderWorkExtensions
             string[] others = LabelValues.Find(spec.Annotations, ScalingSettings.OnLabel)?.Split(',') ?? [];
             metric = others.Length == 0 ? spec.Annotations.Name : $"{spec.Annotations.Name}.{others.Length + 1}";
             (int min, int max) = ScaledReplicas.FindRange(spec) ?? ((int)(spec.Replicated?.Replicas ?? 1), DefaultMaxReplicas);
-            ServiceBuilder service = new ServiceBuilder(spec).Replicas(min, maxReplicas ?? max)
+            ServiceBuilder service = new ServiceBuilder(spec)
+                .Replicas(min, maxReplicas ?? max)
                 .ScaleOn([.. others, FormattableString.Invariant($"{ScalingTarget.MetricPrefix}{metric}:{perReplica:0.#########}")]);
             return Build(service, spec.Annotations.Name, nameof(ScaleOn));
         });

@@ -19,16 +19,18 @@ namespace Swarm.Manager.Backups;
 internal static class BackupContent
 {
     /// <summary>Returns the objects. Each object comes after the objects that it refers to.</summary>
-    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state) => Enumerable.Empty<IStoreObject>()
-        .Concat(state.All<Cluster>().Select(GetClusterSettings))
-        .Concat(state.All<Node>().Select(GetNodeSummary))
-        .Concat(state.All<Extension>().Where(IsFromUser))
-        .Concat(state.All<Resource>().Where(IsFromUser))
-        .Concat(state.All<Network>())
-        .Concat(state.All<Secret>())
-        .Concat(state.All<Config>())
-        .Concat(state.All<Volume>())
-        .Concat(state.All<Service>().Select(s => GetService(s, state)));
+    public static IEnumerable<IStoreObject> GetObjects(IStoreReader state) =>
+        Enumerable
+            .Empty<IStoreObject>()
+            .Concat(state.All<Cluster>().Select(GetClusterSettings))
+            .Concat(state.All<Node>().Select(GetNodeSummary))
+            .Concat(state.All<Extension>().Where(IsFromUser))
+            .Concat(state.All<Resource>().Where(IsFromUser))
+            .Concat(state.All<Network>())
+            .Concat(state.All<Secret>())
+            .Concat(state.All<Config>())
+            .Concat(state.All<Volume>())
+            .Concat(state.All<Service>().Select(s => GetService(s, state)));
 
     /// <summary>Returns the objects in chunks.</summary>
     /// <param name="state">The state.</param>
@@ -58,9 +60,16 @@ internal static class BackupContent
     }
 
     /// <summary>Returns the objects of a chunk that a restore creates, in any order.</summary>
-    public static IEnumerable<IStoreObject> GetRestorable(StoreSnapshot chunk) => Enumerable.Empty<IStoreObject>()
-        .Concat(chunk.Extensions).Concat(chunk.Resources).Concat(chunk.Networks).Concat(chunk.Secrets)
-        .Concat(chunk.Configs).Concat(chunk.Volumes).Concat(chunk.Services);
+    public static IEnumerable<IStoreObject> GetRestorable(StoreSnapshot chunk) =>
+        Enumerable
+            .Empty<IStoreObject>()
+            .Concat(chunk.Extensions)
+            .Concat(chunk.Resources)
+            .Concat(chunk.Networks)
+            .Concat(chunk.Secrets)
+            .Concat(chunk.Configs)
+            .Concat(chunk.Volumes)
+            .Concat(chunk.Services);
 
     public static BackupHead CreateHeader(StoreView state, DateTimeOffset now, string program)
     {
@@ -117,8 +126,14 @@ internal static class BackupContent
     private static Cluster GetClusterSettings(Cluster cluster)
     {
         ClusterSpec? spec = cluster.Spec?.WithCaConfig(
-            cluster.Spec.CaConfig is { NodeCertExpiry: { } expiry } ? new CAConfig { NodeCertExpiry = expiry } : null);
-        return new Cluster { Id = cluster.Id, Meta = cluster.Meta, Spec = spec };
+            cluster.Spec.CaConfig is { NodeCertExpiry: { } expiry } ? new CAConfig { NodeCertExpiry = expiry } : null
+        );
+        return new Cluster
+        {
+            Id = cluster.Id,
+            Meta = cluster.Meta,
+            Spec = spec,
+        };
     }
 
     // Only the tasks of a job show that it is complete, and a backup does not contain them. So a complete job waits for its next run there.
@@ -127,12 +142,13 @@ internal static class BackupContent
             ? service.WithJobStatus(JobRuns.CreateWaiting(service.GetRun() + 1))
             : service;
 
-    private static Node GetNodeSummary(Node node) => new()
-    {
-        Id = node.Id,
-        Meta = node.Meta,
-        Spec = node.Spec,
-        Role = node.Role,
-        Description = new NodeDescription { Hostname = node.Description?.Hostname ?? "" },
-    };
+    private static Node GetNodeSummary(Node node) =>
+        new()
+        {
+            Id = node.Id,
+            Meta = node.Meta,
+            Spec = node.Spec,
+            Role = node.Role,
+            Description = new NodeDescription { Hostname = node.Description?.Hostname ?? "" },
+        };
 }

@@ -46,7 +46,8 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         string program = "",
         Func<CancellationToken, Task<StoreView>>? read = null,
         BackupOptions? options = null,
-        ILogger? logger = null)
+        ILogger? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(time);
@@ -71,7 +72,12 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         }
 
         ulong objects = check.Objects;
-        await WriteAsync(new BackupPart { End = new BackupEnd { Objects = objects, Digest = ByteString.CopyFrom(check.Digest()) } });
+        await WriteAsync(
+            new BackupPart
+            {
+                End = new BackupEnd { Objects = objects, Digest = ByteString.CopyFrom(check.Digest()) },
+            }
+        );
         BackupLog.Saved(_logger, DescribeCaller(context), state.Index, objects);
 
         async Task WriteAsync(BackupPart part)
@@ -100,7 +106,8 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
                 {
                     throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
-                        "the first message of a restore must contain the settings, all others must contain parts of the backup");
+                        "the first message of a restore must contain the settings, all others must contain parts of the backup"
+                    );
                 }
 
                 settings ??= request.Settings;
@@ -141,12 +148,15 @@ internal static partial class BackupLog
         EventId = 240,
         Level = LogLevel.Information,
         Message = "{Caller} created a backup of the state at log entry {Index}. "
-            + "It contains {Objects} objects, including the data of secrets, the settings of the cluster and the list of nodes")]
+            + "It contains {Objects} objects, including the data of secrets, the settings of the cluster and the list of nodes"
+    )]
     public static partial void Saved(ILogger logger, string caller, ulong index, ulong objects);
 
     [LoggerMessage(
-        EventId = 241, Level = LogLevel.Warning, Message = "{Caller} restored a backup: "
-            + "{Restored} objects were created, {Present} objects already existed")]
+        EventId = 241,
+        Level = LogLevel.Warning,
+        Message = "{Caller} restored a backup: " + "{Restored} objects were created, {Present} objects already existed"
+    )]
     public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present);
 }
 

@@ -30,8 +30,10 @@ internal static class RestoreObjects
         if (Find(state, o) is not { } stored)
         {
             // A cluster has only one ingress network, and no service refers to its id.
-            return o is Network network && network.IsIngress()
-                && NetworkUsers.FindIngress(state) is { } ingress && NetworkUsers.FindUser(state, ingress.Id) is not null;
+            return o is Network network
+                && network.IsIngress()
+                && NetworkUsers.FindIngress(state) is { } ingress
+                && NetworkUsers.FindUser(state, ingress.Id) is not null;
         }
 
         return WithoutClusterState(stored).Equals(WithoutClusterState(o))
@@ -39,7 +41,8 @@ internal static class RestoreObjects
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{Describe(o)} already exists in the cluster and differs from the object in the backup. "
-                    + "Remove it first, or restore into a new cluster");
+                    + "Remove it first, or restore into a new cluster"
+            );
     }
 
     /// <summary>
@@ -112,38 +115,46 @@ internal static class RestoreObjects
     }
 
     /// <summary>Returns the kind, name and id of an object, for messages.</summary>
-    public static string Describe(IStoreObject o) => $"{o.Kind.ToString().ToLowerInvariant()} {(o.Name.Length > 0 ? o.Name : o.Id)} (id {o.Id})";
+    public static string Describe(IStoreObject o) =>
+        $"{o.Kind.ToString().ToLowerInvariant()} {(o.Name.Length > 0 ? o.Name : o.Id)} (id {o.Id})";
 
     // Versions are log indexes. An index of the old log could refer to a different version in the new log. A job must not do its work again
     // only because it was restored. The number of its next run shows whether it was complete.
-    private static Service WithNewVersions(Service service, ulong index) => service
-        .WithJobStatus(service.IsJob() ? JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun()) : null)
-        .WithSpecVersion(new ObjectVersion { Index = index })
-        .WithPreviousSpecVersion(service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 });
+    private static Service WithNewVersions(Service service, ulong index) =>
+        service
+            .WithJobStatus(service.IsJob() ? JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun()) : null)
+            .WithSpecVersion(new ObjectVersion { Index = index })
+            .WithPreviousSpecVersion(service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 });
 
-    private static IStoreObject? Find(IStoreReader state, IStoreObject o) => o switch
-    {
-        Extension => state.Get<Extension>(o.Id),
-        Resource => state.Get<Resource>(o.Id),
-        Network => state.Get<Network>(o.Id),
-        Secret => state.Get<Secret>(o.Id),
-        Config => state.Get<Config>(o.Id),
-        Volume => state.Get<Volume>(o.Id),
-        Service => state.Get<Service>(o.Id),
-        _ => null,
-    };
+    private static IStoreObject? Find(IStoreReader state, IStoreObject o) =>
+        o switch
+        {
+            Extension => state.Get<Extension>(o.Id),
+            Resource => state.Get<Resource>(o.Id),
+            Network => state.Get<Network>(o.Id),
+            Secret => state.Get<Secret>(o.Id),
+            Config => state.Get<Config>(o.Id),
+            Volume => state.Get<Volume>(o.Id),
+            Service => state.Get<Service>(o.Id),
+            _ => null,
+        };
 
     // Removes the data that the cluster itself adds and changes.
-    private static IStoreObject WithoutClusterState(IStoreObject o) => o switch
-    {
-        Extension x => x.WithMeta(null),
-        Resource x => x.WithMeta(null),
-        Network x => x.WithMeta(null).WithDriverState(null).WithIpam(null),
-        Secret x => x.WithMeta(null),
-        Config x => x.WithMeta(null),
-        Volume x => x.WithMeta(null).WithVolumeInfo(null).WithPublishStatus([]),
-        Service x => x.WithMeta(null).WithSpecVersion(null).WithPreviousSpecVersion(null)
-            .WithEndpoint(null).WithUpdateStatus(null).WithJobStatus(null),
-        _ => o,
-    };
+    private static IStoreObject WithoutClusterState(IStoreObject o) =>
+        o switch
+        {
+            Extension x => x.WithMeta(null),
+            Resource x => x.WithMeta(null),
+            Network x => x.WithMeta(null).WithDriverState(null).WithIpam(null),
+            Secret x => x.WithMeta(null),
+            Config x => x.WithMeta(null),
+            Volume x => x.WithMeta(null).WithVolumeInfo(null).WithPublishStatus([]),
+            Service x => x.WithMeta(null)
+                .WithSpecVersion(null)
+                .WithPreviousSpecVersion(null)
+                .WithEndpoint(null)
+                .WithUpdateStatus(null)
+                .WithJobStatus(null),
+            _ => o,
+        };
 }

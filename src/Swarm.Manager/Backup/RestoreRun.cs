@@ -48,7 +48,12 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
         return await ExecuteInChunksAsync(response, chunks, missing.Length, withSettings);
     }
 
-    private async Task<RestoreResponse> ExecuteInChunksAsync(RestoreResponse response, List<IStoreObject[]> chunks, int total, bool withSettings)
+    private async Task<RestoreResponse> ExecuteInChunksAsync(
+        RestoreResponse response,
+        List<IStoreObject[]> chunks,
+        int total,
+        bool withSettings
+    )
     {
         await WriteAsync([], isFirst: true, withSettings, isLast: false);
         try
@@ -67,38 +72,40 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
                 e.Code,
                 $"the restore stopped after {response.Restored} of {total} objects: {e.Message}. "
                     + "Restore the same file again to continue. Existing objects will not change",
-                e);
+                e
+            );
         }
     }
 
-    private Task<ulong> WriteAsync(IStoreObject[] objects, bool isFirst, bool withSettings, bool isLast) => writer.SubmitAsync<ulong>("restore", tx =>
-    {
-        Cluster cluster = tx.All<Cluster>().FirstOrDefault() ?? throw new SwarmException(SwarmErrorCode.Unavailable, NoCluster);
-        if (isFirst)
+    private Task<ulong> WriteAsync(IStoreObject[] objects, bool isFirst, bool withSettings, bool isLast) =>
+        writer.SubmitAsync<ulong>("restore", tx =>
         {
-            RequireRestoreAllowed(tx, cluster);
-        }
-
-        RequireFreeAddresses(tx, objects);
-        ulong made = 0;
-        foreach (IStoreObject o in objects)
-        {
-            if (!RestoreObjects.Exists(tx, o))
+            Cluster cluster = tx.All<Cluster>().FirstOrDefault() ?? throw new SwarmException(SwarmErrorCode.Unavailable, NoCluster);
+            if (isFirst)
             {
-                RestoreObjects.Create(tx, o);
-                made++;
+                RequireRestoreAllowed(tx, cluster);
             }
-        }
 
-        if (withSettings)
-        {
-            ClusterSpec own = cluster.Spec ?? new ClusterSpec();
-            ClusterSpec changed = isLast ? MergeSettings(own) : WithUnfinishedLabel(own);
-            tx.Update(CertificateBlacklist.ChangeSpec(cluster, changed, tx.Now.ToDateTimeOffset()));
-        }
+            RequireFreeAddresses(tx, objects);
+            ulong made = 0;
+            foreach (IStoreObject o in objects)
+            {
+                if (!RestoreObjects.Exists(tx, o))
+                {
+                    RestoreObjects.Create(tx, o);
+                    made++;
+                }
+            }
 
-        return _ => made;
-    });
+            if (withSettings)
+            {
+                ClusterSpec own = cluster.Spec ?? new ClusterSpec();
+                ClusterSpec changed = isLast ? MergeSettings(own) : WithUnfinishedLabel(own);
+                tx.Update(CertificateBlacklist.ChangeSpec(cluster, changed, tx.Now.ToDateTimeOffset()));
+            }
+
+            return _ => made;
+        });
 
     // Splits the objects into chunks that fit into one log entry. The order does not change, so services are last.
     private List<IStoreObject[]> Chunks(IStoreObject[] objects)
@@ -141,7 +148,8 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"this cluster contains an incomplete restore of another backup (label {UnfinishedLabel}). "
-                    + "Restore that backup again, or add this backup (--merge, in C#: RestoreBackupOptions.Merge)");
+                    + "Restore that backup again, or add this backup (--merge, in C#: RestoreBackupOptions.Merge)"
+            );
         }
 
         if (state.Count<Service>() is > 0 and var services)
@@ -149,7 +157,8 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the cluster already has {services} service{(services == 1 ? "" : "s")}. "
-                    + "Restore into a new cluster, or add only the missing objects (--merge, in C#: RestoreBackupOptions.Merge)");
+                    + "Restore into a new cluster, or add only the missing objects (--merge, in C#: RestoreBackupOptions.Merge)"
+            );
         }
     }
 
@@ -162,20 +171,25 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
                 SwarmErrorCode.ResourceExhausted,
                 $"{RestoreObjects.Describe(large)} has {RestoreObjects.SizeInEntry(large)} bytes, but a log entry can have at most "
                     + $"{maxEntryBytes} bytes. "
-                    + "Nothing was restored");
+                    + "Nothing was restored"
+            );
         }
 
-        IEnumerable<StoreAction> removals = missing.Select(o => RestoreObjects.FindReplaced(state, o)).OfType<Network>()
+        IEnumerable<StoreAction> removals = missing
+            .Select(o => RestoreObjects.FindReplaced(state, o))
+            .OfType<Network>()
             .Select(static n => new StoreAction { Action = StoreActionKind.StoreActionRemove, Network = n });
         state.Apply(
             state.Index + 1,
             new InternalRaftRequest { Action = { removals.Concat(missing.Select(RestoreObjects.ToAction)) } },
-            out string? rejection);
+            out string? rejection
+        );
         if (rejection is not null)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the backup cannot be added to this cluster: {rejection}. Nothing was restored");
+                $"the backup cannot be added to this cluster: {rejection}. Nothing was restored"
+            );
         }
     }
 
@@ -189,7 +203,8 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"service {shared.Added} of the backup needs {shared.Address}, but service {shared.Existing} is already published there. "
-                    + $"Change the host name or path of {shared.Existing} first, or restore into a new cluster");
+                    + $"Change the host name or path of {shared.Existing} first, or restore into a new cluster"
+            );
         }
     }
 
@@ -199,8 +214,9 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
     private ClusterSpec WithUnfinishedLabel(ClusterSpec own)
     {
         Annotations annotations = own.Annotations ?? new Annotations();
-        return own.WithAnnotations(annotations.WithLabels(
-            [.. annotations.Labels.Where(static l => l.Key != UnfinishedLabel), new(UnfinishedLabel, set.BackupId)]));
+        return own.WithAnnotations(
+            annotations.WithLabels([.. annotations.Labels.Where(static l => l.Key != UnfinishedLabel), new(UnfinishedLabel, set.BackupId)])
+        );
     }
 
     // The cluster keeps its own name, signing settings, manager lock and Raft ticks. These settings do not belong to the workload.
@@ -215,7 +231,9 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
         ClusterSpec spec = desired
             .WithAnnotations(annotations.WithLabels((desired.Annotations?.Labels ?? []).Where(static l => l.Key != UnfinishedLabel)))
             .WithEncryptionConfig(own.EncryptionConfig);
-        spec.CaConfig = desired.CaConfig?.NodeCertExpiry is { } expiry ? (own.CaConfig ?? new CAConfig()).WithNodeCertExpiry(expiry) : own.CaConfig;
+        spec.CaConfig = desired.CaConfig?.NodeCertExpiry is { } expiry
+            ? (own.CaConfig ?? new CAConfig()).WithNodeCertExpiry(expiry)
+            : own.CaConfig;
         if (desired.Raft is { } raft && own.Raft is { } ownRaft)
         {
             spec.Raft = raft.WithHeartbeatTick(ownRaft.HeartbeatTick).WithElectionTick(ownRaft.ElectionTick);

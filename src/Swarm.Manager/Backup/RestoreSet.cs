@@ -41,7 +41,8 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
                 $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. "
-                    + "Nothing was restored");
+                    + "Nothing was restored"
+            );
         }
 
         if (chunk is not null)

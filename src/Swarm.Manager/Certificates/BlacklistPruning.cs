@@ -27,8 +27,10 @@ internal sealed class BlacklistPruning : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change.New is Cluster cluster
-            && !ReferenceEquals((change.Old as Cluster)?.BlacklistedCertificates, cluster.BlacklistedCertificates))
+        if (
+            change.New is Cluster cluster
+            && !ReferenceEquals((change.Old as Cluster)?.BlacklistedCertificates, cluster.BlacklistedCertificates)
+        )
         {
             _work.Add(cluster.Id);
         }

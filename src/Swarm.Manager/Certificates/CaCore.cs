@@ -92,8 +92,11 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     {
         if (_inProgress.Contains(request.NodeId))
         {
-            Outputs.Add(new CaOutput.Post(
-                new CertificateWrite(request.NodeId, request.Request, request.Role, certificate ?? ByteString.Empty, error)));
+            Outputs.Add(
+                new CaOutput.Post(
+                    new CertificateWrite(request.NodeId, request.Request, request.Role, certificate ?? ByteString.Empty, error)
+                )
+            );
         }
     }
 
@@ -146,7 +149,9 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
         else if (_waiters.Count >= options.MaxWaiters)
         {
             var error = new SwarmException(
-                SwarmErrorCode.ResourceExhausted, "too many nodes are waiting for certificates. Try again in a moment");
+                SwarmErrorCode.ResourceExhausted,
+                "too many nodes are waiting for certificates. Try again in a moment"
+            );
             Outputs.Respond(request, error);
         }
         else
@@ -200,11 +205,8 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
     private static SwarmException NotFound(string nodeId) => new(SwarmErrorCode.NotFound, $"node not found: {nodeId}");
 
-    private static NodeCertificateStatusResponse CreateResponse(Node node) => new()
-    {
-        Status = node.Certificate?.Status ?? new IssuanceStatus(),
-        Certificate = node.Certificate ?? new Certificate(),
-    };
+    private static NodeCertificateStatusResponse CreateResponse(Node node) =>
+        new() { Status = node.Certificate?.Status ?? new IssuanceStatus(), Certificate = node.Certificate ?? new Certificate() };
 
     private void UpdateNode(Node node)
     {
@@ -233,8 +235,11 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
     private void SignMore()
     {
-        if (_unsigned.Count == 0 || _inProgress.Count >= options.MaxSignaturesInFlight
-            || _view!.All<Cluster>().FirstOrDefault() is not { } cluster)
+        if (
+            _unsigned.Count == 0
+            || _inProgress.Count >= options.MaxSignaturesInFlight
+            || _view!.All<Cluster>().FirstOrDefault() is not { } cluster
+        )
         {
             return;
         }

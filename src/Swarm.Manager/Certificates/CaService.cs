@@ -15,17 +15,20 @@ namespace Swarm.Manager;
 internal sealed class CaService(StoreWriter writer) : CA.CABase
 {
     public override Task<GetRootCACertificateResponse> GetRootCACertificate(
-        GetRootCACertificateRequest request, ServerCallContext context) =>
-        Task.FromResult(new GetRootCACertificateResponse { Certificate = GetCluster(writer).RootCa.CaCert });
+        GetRootCACertificateRequest request,
+        ServerCallContext context
+    ) => Task.FromResult(new GetRootCACertificateResponse { Certificate = GetCluster(writer).RootCa.CaCert });
 
     public override Task<GetUnlockKeyResponse> GetUnlockKey(GetUnlockKeyRequest request, ServerCallContext context)
     {
         Cluster cluster = GetCluster(writer);
-        return Task.FromResult(new GetUnlockKeyResponse
-        {
-            UnlockKey = ClusterKeys.Find(cluster)?.ToByteString() ?? ByteString.Empty,
-            Version = cluster.Meta?.Version ?? new ObjectVersion(),
-        });
+        return Task.FromResult(
+            new GetUnlockKeyResponse
+            {
+                UnlockKey = ClusterKeys.Find(cluster)?.ToByteString() ?? ByteString.Empty,
+                Version = cluster.Meta?.Version ?? new ObjectVersion(),
+            }
+        );
     }
 
     private static Cluster GetCluster(StoreWriter writer) =>

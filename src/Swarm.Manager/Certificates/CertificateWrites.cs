@@ -16,10 +16,12 @@ internal sealed record CertificateWrite(string NodeId, ByteString Request, NodeR
 {
     public void Apply(IStoreTransaction transaction)
     {
-        if (transaction.Get<Node>(NodeId) is { Certificate: { } before } node
+        if (
+            transaction.Get<Node>(NodeId) is { Certificate: { } before } node
             && CertificateWrites.NeedsSignature(node)
             && before.Csr.Equals(Request)
-            && before.Role == Role)
+            && before.Role == Role
+        )
         {
             Certificate after = before.ShallowCopy();
             after.Certificate_ = Certificate;
@@ -92,19 +94,25 @@ internal static class CertificateWrites
     {
         Node node = transaction.Get<Node>(nodeId)
             ?? throw new SwarmException(
-                SwarmErrorCode.NotFound, $"node {nodeId} is not a member of this cluster, or was removed. Join again with a token");
+                SwarmErrorCode.NotFound,
+                $"node {nodeId} is not a member of this cluster, or was removed. Join again with a token"
+            );
         if (NeedsSignature(node) && node.Certificate.Csr.Equals(request) && node.Certificate.Role == node.Role)
         {
             return node;
         }
 
-        Node updated = KnownCertificates.Keep(node, digest).WithCertificate(new Certificate
-        {
-            Role = node.Role,
-            Csr = request,
-            Cn = nodeId,
-            Status = new IssuanceStatus { State = Issuance.Renew },
-        });
+        Node updated = KnownCertificates
+            .Keep(node, digest)
+            .WithCertificate(
+                new Certificate
+                {
+                    Role = node.Role,
+                    Csr = request,
+                    Cn = nodeId,
+                    Status = new IssuanceStatus { State = Issuance.Renew },
+                }
+            );
         transaction.Update(updated);
         return updated;
     }

@@ -35,7 +35,8 @@ internal static class ClusterAuthority
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 "this cluster has no key to sign certificates. Add an external certificate authority with its root certificate: "
-                    + "swarmctl cluster ca default --external-ca protocol=cfssl,url=https://…");
+                    + "swarmctl cluster ca default --external-ca protocol=cfssl,url=https://…"
+            );
     }
 
     /// <summary>Gets the certificates that must follow a new certificate, so that all nodes trust it.</summary>
@@ -52,14 +53,15 @@ internal static class ClusterAuthority
     /// after the change.
     /// </summary>
     /// <returns>The root certificates in PEM.</returns>
-    public static ByteString GetClientRoots(Cluster cluster) => cluster.RootCa?.RootRotation is { } next
-        ? ByteString.CopyFrom([.. cluster.RootCa.CaCert.Span, .. next.CaCert.Span])
-        : cluster.RootCa?.CaCert ?? ByteString.Empty;
+    public static ByteString GetClientRoots(Cluster cluster) =>
+        cluster.RootCa?.RootRotation is { } next
+            ? ByteString.CopyFrom([.. cluster.RootCa.CaCert.Span, .. next.CaCert.Span])
+            : cluster.RootCa?.CaCert ?? ByteString.Empty;
 
     /// <summary>Gets the digest of the newest root certificate. It identifies the root that new clients trust.</summary>
     /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
-    public static string GetNewestRootDigest(Cluster cluster) => ClusterCa.DigestOf(
-        PemCertificates.Normalize(cluster.RootCa?.RootRotation?.CaCert ?? cluster.RootCa?.CaCert ?? ByteString.Empty));
+    public static string GetNewestRootDigest(Cluster cluster) =>
+        ClusterCa.DigestOf(PemCertificates.Normalize(cluster.RootCa?.RootRotation?.CaCert ?? cluster.RootCa?.CaCert ?? ByteString.Empty));
 }
 
 /// <summary>Keeps the certificate authority until the root changes. Reading its key takes much longer than a signature. Thread-safe.</summary>

@@ -35,8 +35,8 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         ByteString desired = PemCertificates.Normalize(root);
         return
         [
-            .. config.ExternalCas
-                .Where(static ca => ca.Protocol == ExternalCA.Types.CAProtocol.Cfssl)
+            .. config
+                .ExternalCas.Where(static ca => ca.Protocol == ExternalCA.Types.CAProtocol.Cfssl)
                 .Where(ca => PemCertificates.Normalize(ca.CaCert.IsEmpty ? currentRoot : ca.CaCert).Equals(desired))
                 .Select(static ca => Uri.TryCreate(ca.Url, UriKind.Absolute, out Uri? address) ? address : null)
                 .OfType<Uri>(),
@@ -82,14 +82,17 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         ByteString crossCertificates,
         ExternalCertificateRequest request,
         DateTimeOffset now,
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
         ByteString roots = ClusterAuthority.GetClientRoots(cluster);
         return await TryEachAsync(GetAddresses(cluster), async address =>
         {
             ByteString signed = PemCertificates.Normalize(await Require().SignAsync(address, roots, request, cancellationToken));
-            ByteString chain = ByteString.CopyFrom(
-                [.. signed.Span, .. ClusterAuthority.GetCrossCertificates(cluster, crossCertificates).Span]);
+            ByteString chain = ByteString.CopyFrom([
+                .. signed.Span,
+                .. ClusterAuthority.GetCrossCertificates(cluster, crossCertificates).Span,
+            ]);
             Check(address, chain, cluster.RootCa.CaCert, request.Subject, now);
             return chain;
         });
@@ -103,7 +106,11 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
     /// <returns>The cross certificate in PEM.</returns>
     /// <exception cref="SwarmException">No authority signed the certificate.</exception>
     public async Task<ByteString> CrossSignAsync(
-        IReadOnlyList<Uri> addresses, ByteString currentRoot, CertificateKeyPair newRoot, CancellationToken cancellationToken)
+        IReadOnlyList<Uri> addresses,
+        ByteString currentRoot,
+        CertificateKeyPair newRoot,
+        CancellationToken cancellationToken
+    )
     {
         var request = new ExternalCertificateRequest(issuer.CreateAuthorityRequest(newRoot), Subject: null, [], IsAuthority: true);
         ByteString subject = issuer.ReadAuthority(newRoot.CertificatePem).Subject;
@@ -113,7 +120,9 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
             return issuer.ReadAuthority(cross).Subject.Equals(subject)
                 ? cross
                 : throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition, $"{address} signed the new root certificate with another subject");
+                    SwarmErrorCode.FailedPrecondition,
+                    $"{address} signed the new root certificate with another subject"
+                );
         });
     }
 
@@ -143,10 +152,16 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         if (issuer.ReadSubject(certificatePem).Subject != subject)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"{address} issued a certificate with another subject. Check the settings of this authority");
+                SwarmErrorCode.FailedPrecondition,
+                $"{address} issued a certificate with another subject. Check the settings of this authority"
+            );
         }
     }
 
-    private IExternalAuthority Require() => authority ?? throw new SwarmException(
-        SwarmErrorCode.FailedPrecondition, "this manager cannot use external certificate authorities. Set SwarmManagerOptions.ExternalAuthority");
+    private IExternalAuthority Require() =>
+        authority
+        ?? throw new SwarmException(
+            SwarmErrorCode.FailedPrecondition,
+            "this manager cannot use external certificate authorities. Set SwarmManagerOptions.ExternalAuthority"
+        );
 }

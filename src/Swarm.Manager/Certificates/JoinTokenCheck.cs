@@ -19,7 +19,8 @@ internal static class JoinTokenCheck
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 "this cluster supports only one manager. To join as a worker, use the worker token from "
-                + "'swarmctl cluster inspect default'");
+                    + "'swarmctl cluster inspect default'"
+            );
         }
 
         return role;
@@ -44,10 +45,12 @@ internal static class JoinTokenCheck
             ? new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 "A valid join token is necessary to join this cluster: this token is wrong or was replaced. Get the current token from "
-                + "'swarmctl cluster inspect default'.")
+                    + "'swarmctl cluster inspect default'."
+            )
             : new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 "A valid join token is necessary to join this cluster: this token belongs to another cluster. "
-                + "Check the address and the token.");
+                    + "Check the address and the token."
+            );
     }
 }

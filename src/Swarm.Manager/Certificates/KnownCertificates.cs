@@ -35,9 +35,11 @@ internal static class KnownCertificates
 
         string digest = PemCertificates.GetDigest(certificatePem);
         return IsIssued(node, digest)
-            || (node.Description is { } description
+            || (
+                node.Description is { } description
                 && GetLabel(description) == digest
-                && IsWithinRole(node, issuer.ReadSubject(certificatePem).Subject.OrganizationalUnit));
+                && IsWithinRole(node, issuer.ReadSubject(certificatePem).Subject.OrganizationalUnit)
+            );
     }
 
     // A manager that became a worker can still have its former certificate.
@@ -58,7 +60,8 @@ internal static class KnownCertificates
         }
 
         string former = GetLabel(description);
-        string used = digest.Length > 0 ? digest
+        string used =
+            digest.Length > 0 ? digest
             : former.Length > 0 || node.Certificate is not { Certificate_.IsEmpty: false } issued ? former
             : PemCertificates.GetDigest(issued.Certificate_);
         return used == former ? node : node.WithDescription(WithLabel(description, used));
@@ -78,7 +81,8 @@ internal static class KnownCertificates
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {
         string used = GetLabel(next);
-        string label = used.Length == 0 && stored.Description is { } last ? GetLabel(last)
+        string label =
+            used.Length == 0 && stored.Description is { } last ? GetLabel(last)
             : IsIssued(stored, used) ? ""
             : used;
         return label == used ? next : WithLabel(next, label);

@@ -32,15 +32,19 @@ internal static class ManagerCertificate
         StoreView state,
         NodeCredentials expired,
         DateTimeOffset now,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(issuer);
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(expired);
-        Cluster cluster = state.Get<Cluster>(expired.Organization) is { } stored && state.Get<Node>(expired.NodeId)?.Role == NodeRole.Manager
-            ? stored
-            : throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"the log does not contain node {expired.NodeId} as a manager of cluster {expired.Organization}");
+        Cluster cluster =
+            state.Get<Cluster>(expired.Organization) is { } stored && state.Get<Node>(expired.NodeId)?.Role == NodeRole.Manager
+                ? stored
+                : throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the log does not contain node {expired.NodeId} as a manager of cluster {expired.Organization}"
+                );
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
@@ -53,7 +57,8 @@ internal static class ManagerCertificate
             FormerRoots.Read(state),
             ExternalCertificateRequest.ForNode(request.CertificatePem, expired.NodeId, NodeRole.Manager, cluster.Id),
             now,
-            cancellationToken);
+            cancellationToken
+        );
         return NodeCredentials.Create(issuer, new CertificateKeyPair(certificate, request.KeyPem), cluster.RootCa.CaCert);
     }
 }

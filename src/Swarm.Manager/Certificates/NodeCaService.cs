@@ -41,7 +41,8 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         CertificateIssuer issuer,
         Mailbox mailbox,
         ILogger? logger = null,
-        IExternalAuthority? external = null)
+        IExternalAuthority? external = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -58,14 +59,14 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(
-        IssueNodeCertificateRequest request, ServerCallContext context)
+    public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(IssueNodeCertificateRequest request, ServerCallContext context)
     {
         CheckRequest(request);
         ICallerIdentity caller = context.GetCaller();
-        Func<IStoreTransaction, Node> ask = caller.Role == CallerRole.None
-            ? transaction => CertificateWrites.Join(transaction, request, _options.AcceptManagers)
-            : transaction => CertificateWrites.Renew(transaction, caller.NodeId, request.Csr, caller.CertificateDigest);
+        Func<IStoreTransaction, Node> ask =
+            caller.Role == CallerRole.None
+                ? transaction => CertificateWrites.Join(transaction, request, _options.AcceptManagers)
+                : transaction => CertificateWrites.Renew(transaction, caller.NodeId, request.Csr, caller.CertificateDigest);
         return _writer.SubmitAsync<IssueNodeCertificateResponse>(
             "ca.issue",
             transaction =>
@@ -78,11 +79,14 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
                 };
                 return _ => response;
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     public override Task<NodeCertificateStatusResponse> NodeCertificateStatus(
-        NodeCertificateStatusRequest request, ServerCallContext context)
+        NodeCertificateStatusRequest request,
+        ServerCallContext context
+    )
     {
         CancellationToken cancellationToken = context.CancellationToken;
         return _reactor.Mailbox.RunAsync(async () =>
@@ -91,7 +95,10 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
             try
             {
                 return await _reactor.WaitForResponseAsync<NodeCertificateStatusResponse>(
-                    number, (_, now) => _core.AddWaiter(number, request.NodeId, now), cancellationToken);
+                    number,
+                    (_, now) => _core.AddWaiter(number, request.NodeId, now),
+                    cancellationToken
+                );
             }
             finally
             {
@@ -117,7 +124,8 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the certificate request has {request.Csr.Length} bytes. The maximum is {CaOptions.MaxRequestBytes}");
+                $"the certificate request has {request.Csr.Length} bytes. The maximum is {CaOptions.MaxRequestBytes}"
+            );
         }
 
         if (!Enum.IsDefined(request.Availability))
@@ -153,8 +161,9 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             Cluster cluster = request.Cluster;
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
-            ByteString certificate = _authority.Get(cluster, request.CrossCertificates).IssueNodeCertificate(
-                request.Request, request.NodeId, request.Role, cluster.Id, life, _reactor.Mailbox.Time.GetUtcNow());
+            ByteString certificate = _authority
+                .Get(cluster, request.CrossCertificates)
+                .IssueNodeCertificate(request.Request, request.NodeId, request.Role, cluster.Id, life, _reactor.Mailbox.Time.GetUtcNow());
             _core.OnSigned(request, certificate, "");
         }
         catch (SwarmException e)
@@ -173,7 +182,8 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
                 request.CrossCertificates,
                 ExternalCertificateRequest.ForNode(request.Request, request.NodeId, request.Role, request.Cluster.Id),
                 _reactor.Mailbox.Time.GetUtcNow(),
-                stopping);
+                stopping
+            );
             _reactor.Step(_ => _core.OnSigned(request, certificate, ""));
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)

@@ -10,9 +10,7 @@ namespace Swarm.Manager;
 /// </summary>
 public abstract class ClusterLog : IAsyncDisposable
 {
-    private protected ClusterLog()
-    {
-    }
+    private protected ClusterLog() { }
 
     /// <summary>Appends the writes of the store.</summary>
     internal abstract IProposer Writes { get; }

@@ -17,10 +17,7 @@ internal static partial class ConsensusLog
 
     public static void NotDemoted(ILogger logger, string nodeId, Exception reason) => NotDemoted(logger, nodeId, reason.Message);
 
-    [LoggerMessage(
-        EventId = 203,
-        Level = LogLevel.Debug,
-        Message = "The Raft node of this manager failed and has stopped")]
+    [LoggerMessage(EventId = 203, Level = LogLevel.Debug, Message = "The Raft node of this manager failed and has stopped")]
     public static partial void ConsensusFailed(ILogger logger, Exception reason);
 
     [LoggerMessage(EventId = 206, Level = LogLevel.Warning, Message = "Node {NodeId} cannot be demoted now: {Reason}")]
@@ -29,13 +26,15 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 209,
         Level = LogLevel.Warning,
-        Message = "The list of managers could not be saved for the next start: {Reason}")]
+        Message = "The list of managers could not be saved for the next start: {Reason}"
+    )]
     public static partial void MembersNotKept(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 210,
         Level = LogLevel.Warning,
-        Message = "Old encryption keys of the log could not be deleted: {Reason}. The next key change tries again")]
+        Message = "Old encryption keys of the log could not be deleted: {Reason}. The next key change tries again"
+    )]
     public static partial void KeysNotRetired(ILogger logger, string reason);
 
     [LoggerMessage(
@@ -43,13 +42,16 @@ internal static partial class ConsensusLog
         Level = LogLevel.Warning,
         Message = "The cluster has no leader since {Since:u} and rejects changes: "
             + "{Answering} of {Managers} managers are reachable, at least {Needed} are required. "
-            + "Start these managers, or restore their network: {Missing}. " + LeaderForwarding.HowToRecover)]
+            + "Start these managers, or restore their network: {Missing}. "
+            + LeaderForwarding.HowToRecover
+    )]
     public static partial void QuorumLost(ILogger logger, int answering, int managers, int needed, DateTimeOffset since, string missing);
 
     [LoggerMessage(
         EventId = 212,
         Level = LogLevel.Information,
-        Message = "Enough managers are reachable again. The cluster had no leader for {Time}")]
+        Message = "Enough managers are reachable again. The cluster had no leader for {Time}"
+    )]
     public static partial void QuorumBack(ILogger logger, string time);
 
     [LoggerMessage(EventId = 213, Level = LogLevel.Information, Message = "Found manager {NodeId} at its new address {Address}")]
@@ -59,7 +61,8 @@ internal static partial class ConsensusLog
         EventId = 217,
         Level = LogLevel.Warning,
         Message = "Manager {NodeId} joined at {Address}, the address of manager {Former}, which is down. So {Former} is now a worker. "
-            + "If its state directory is lost, run 'swarmctl node rm {Former}'")]
+            + "If its state directory is lost, run 'swarmctl node rm {Former}'"
+    )]
     public static partial void ManagerReplaced(ILogger logger, string nodeId, string address, string former);
 
     [LoggerMessage(EventId = 220, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) becomes a manager: {Reason}")]
@@ -75,7 +78,8 @@ internal static partial class ConsensusLog
         EventId = 223,
         Level = LogLevel.Information,
         Message = "The nodes are enough for {Count} of {Wanted} managers. For more managers, start more nodes with SwarmNodeOptions.Managers "
-            + "and with a Listen address that the managers can reach")]
+            + "and with a Listen address that the managers can reach"
+    )]
     public static partial void TooFewManagers(ILogger logger, int count, int wanted);
 
     [LoggerMessage(EventId = 214, Level = LogLevel.Debug, Message = "The addresses of other managers cannot be read now: {Reason}")]
@@ -84,18 +88,33 @@ internal static partial class ConsensusLog
     [LoggerMessage(EventId = 216, Level = LogLevel.Warning, Message = "Log of this manager: {Loss}")]
     public static partial void DataRemoved(ILogger logger, string loss);
 
-    [LoggerMessage(EventId = 701, Level = LogLevel.Warning, Message = "The snapshot for manager {NodeId} at {Address} was not sent: {Error}")]
+    [LoggerMessage(
+        EventId = 701,
+        Level = LogLevel.Warning,
+        Message = "The snapshot for manager {NodeId} at {Address} was not sent: {Error}"
+    )]
     public static partial void SnapshotNotSent(ILogger logger, string nodeId, string address, string error);
 
-    [LoggerMessage(EventId = 702, Level = LogLevel.Error, Message = "Sending to manager {NodeId} at {Address} failed with an unexpected error")]
+    [LoggerMessage(
+        EventId = 702,
+        Level = LogLevel.Error,
+        Message = "Sending to manager {NodeId} at {Address} failed with an unexpected error"
+    )]
     public static partial void Defect(ILogger logger, string nodeId, string address, Exception error);
 
-    [LoggerMessage(EventId = 703, Level = LogLevel.Information, Message = "Manager {NodeId} at {Address} has received the snapshot up to entry {Index}")]
+    [LoggerMessage(
+        EventId = 703,
+        Level = LogLevel.Information,
+        Message = "Manager {NodeId} at {Address} has received the snapshot up to entry {Index}"
+    )]
     public static partial void SnapshotSent(ILogger logger, string nodeId, string address, ulong index);
 
-    [LoggerMessage(EventId = 705, Level = LogLevel.Error,
+    [LoggerMessage(
+        EventId = 705,
+        Level = LogLevel.Error,
         Message = "There are two clusters: manager {NodeId} is not a member of this one, but continues to work with its old state. Both clusters "
-            + "start the same services. After --force-new-cluster, stop the other old managers, delete their state directories, and let them join again")]
+            + "start the same services. After --force-new-cluster, stop the other old managers, delete their state directories, and let them join again"
+    )]
     public static partial void OtherCluster(ILogger logger, string nodeId);
 
     [LoggerMessage(EventId = 704, Level = LogLevel.Information, Message = "Manager {NodeId} sent a snapshot up to entry {Index}")]

@@ -82,13 +82,17 @@ internal sealed class OnlyManager : IManagerGroup, IManagerMembership
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) => localServices;
 
-    public Task<RaftMember> AddAsync(string nodeId, string address) => Task.FromException<RaftMember>(new SwarmException(
-        SwarmErrorCode.FailedPrecondition,
-        "this manager stores the cluster state in memory, so the cluster cannot have other managers. "
-            + "Start the manager with a state directory"));
+    public Task<RaftMember> AddAsync(string nodeId, string address) =>
+        Task.FromException<RaftMember>(
+            new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "this manager stores the cluster state in memory, so the cluster cannot have other managers. "
+                    + "Start the manager with a state directory"
+            )
+        );
 
-    public Task RemoveAsync(ulong id, bool force = false) => Task.FromException(
-        new SwarmException(SwarmErrorCode.FailedPrecondition, ManagerMembership.LastManager));
+    public Task RemoveAsync(ulong id, bool force = false) =>
+        Task.FromException(new SwarmException(SwarmErrorCode.FailedPrecondition, ManagerMembership.LastManager));
 
     public Task<bool> TransferLeadershipAsync() => Task.FromResult(false);
 
@@ -106,9 +110,13 @@ internal sealed class OnlyManager : IManagerGroup, IManagerMembership
 
     private void OnLeadershipChanged(object? sender, LeadershipChangedEventArgs e) => _mailbox.Post(UpdateStatus);
 
-    private void UpdateStatus() => _context.Statuses.Set(
-    [
-        new ManagerMember(
-            _context.NodeId, _context.Options.AdvertiseAddress, _context.Writer.IsLeading, RaftMemberStatus.Types.Reachability.Reachable),
-    ]);
+    private void UpdateStatus() =>
+        _context.Statuses.Set([
+            new ManagerMember(
+                _context.NodeId,
+                _context.Options.AdvertiseAddress,
+                _context.Writer.IsLeading,
+                RaftMemberStatus.Types.Reachability.Reachable
+            ),
+        ]);
 }

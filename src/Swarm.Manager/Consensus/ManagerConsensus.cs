@@ -45,7 +45,8 @@ internal sealed class ManagerConsensus : ClusterLog
         IMailboxFactory mailboxes,
         ulong seed,
         RaftWorkQueues? workQueues = null,
-        ILoggerFactory? loggers = null)
+        ILoggerFactory? loggers = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(disk);
@@ -75,7 +76,12 @@ internal sealed class ManagerConsensus : ClusterLog
         workQueues ??= RaftWorkQueues.OfThreads(node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = new RaftTransport(
-            Members, connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), loggers.CreateLogger<RaftTransport>());
+            Members,
+            connector,
+            mailboxes.Create("raft-peers"),
+            mailboxes.Create("raft-snapshots"),
+            loggers.CreateLogger<RaftTransport>()
+        );
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(node, disk.Initial, _storage, Proposer, Transport, Proposer, workQueues, _mailbox.Time);
         Transport.Attach(Node);
@@ -196,7 +202,8 @@ internal sealed class ManagerConsensus : ClusterLog
         ulong self = _disk.Identity.Member;
         IReadOnlyDictionary<ulong, RaftPeerKind> kinds = Members.Kinds;
         return Members.All.All(m => m.RaftId == self || kinds.GetValueOrDefault(m.RaftId) == RaftPeerKind.Native)
-            ? Options.TickInterval : Options.SwarmKitTickInterval;
+            ? Options.TickInterval
+            : Options.SwarmKitTickInterval;
     }
 
     private void OnMembersChanged(object? sender, EventArgs e)

@@ -31,7 +31,13 @@ internal sealed class RaftManagerGroup : IManagerGroup
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, writer, consensus.Proposer);
         consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
         _membership = new ManagerMembership(
-            writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64())
+            writer,
+            consensus.Node,
+            consensus.Members,
+            consensus.Connector,
+            mailboxes.Create("managers"),
+            context.Random.NextUInt64()
+        )
         {
             Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
         };
@@ -40,12 +46,18 @@ internal sealed class RaftManagerGroup : IManagerGroup
             consensus.Connector,
             mailboxes.Create("forwarding"),
             consensus.Options.Forwarding,
-            loggers.CreateLogger<LeaderForwarding>());
+            loggers.CreateLogger<LeaderForwarding>()
+        );
         var statuses = new ManagerStatusUpdater(context.Statuses, consensus, writer, leaders, mailboxes.Create("roster"), logger);
         _forwarding.GetMissingManagers = () => statuses.MissingManagers;
         var search = new ManagerSearch(consensus, _address, mailboxes.Create("manager-search"), logger);
         var unlockKey = new UnlockKeyWatch(
-            writer.Feed, consensus.Keys, mailboxes.Create("unlock-key"), consensus.OnUnlockKey, loggers.CreateLogger<UnlockKeyWatch>());
+            writer.Feed,
+            consensus.Keys,
+            mailboxes.Create("unlock-key"),
+            consensus.OnUnlockKey,
+            loggers.CreateLogger<UnlockKeyWatch>()
+        );
         var raftConfig = new RaftConfigWatch(writer.Feed, mailboxes.Create("raft-config"), consensus.OnRaftConfig);
         var roles = new RoleManager(writer, _membership, consensus.Members, mailboxes.Create("roles"), loggers.CreateLogger<RoleManager>())
         {
@@ -105,7 +117,8 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public async Task<string?> FindEndedLeaderAsync() =>
         _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasEndedAsync(former.Id)
-            ? former.NodeId : null;
+            ? former.NodeId
+            : null;
 
     public async Task<bool> HasEndedAsync(string nodeId) =>
         _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasEndedAsync(member.RaftId);
@@ -125,15 +138,15 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
-    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => _forwarding.WrapAll(
-        [.. services, RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))]);
+    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) =>
+        _forwarding.WrapAll([.. services, RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))]);
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
-    [
-        .. localServices,
-        .. _consensus.Bind(),
-        Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address)),
-    ];
+        [
+            .. localServices,
+            .. _consensus.Bind(),
+            Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address)),
+        ];
 
     private void OnLeaderChanged(object? sender, EventArgs e)
     {

@@ -75,8 +75,10 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         {
             // SwarmKit cannot force a new cluster if its log has a ConfChange entry that adds a learner. It ignores ConfChangeV2 entries.
             var change = (ConfChange)payload;
-            (byte[] data, EntryType type) = change.Type == ConfChangeType.AddLearnerNode
-                ? (change.AsV2().Encode(), EntryType.ConfChangeV2) : (change.Encode(), EntryType.ConfChange);
+            (byte[] data, EntryType type) =
+                change.Type == ConfChangeType.AddLearnerNode
+                    ? (change.AsV2().Encode(), EntryType.ConfChangeV2)
+                    : (change.Encode(), EntryType.ConfChange);
             _node!.ProposeAt(term, proposal.Index, data, type, _ => OnRejected(term));
             return;
         }
@@ -177,9 +179,11 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
         catch (RaftException e)
         {
-            view.TrySetException(e.Code == RaftErrorCode.NotLeader
-                ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, e)
-                : new SwarmException(SwarmErrorCode.Unavailable, e.Message, e));
+            view.TrySetException(
+                e.Code == RaftErrorCode.NotLeader
+                    ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, e)
+                    : new SwarmException(SwarmErrorCode.Unavailable, e.Message, e)
+            );
         }
     }
 

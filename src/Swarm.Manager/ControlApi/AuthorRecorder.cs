@@ -26,14 +26,23 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     public void Add(IStoreTransaction tx, IStoreObject? before, IStoreObject? after, bool isRollback = false)
     {
         // Programs keep their own state in resources. Their changes would soon replace all other records.
-        if (_caller is null || (after ?? before) is not { } subject || subject is Resource or Api.Objects.Extension or ClusterTask || AreEqual(before, after))
+        if (
+            _caller is null
+            || (after ?? before) is not { } subject
+            || subject is Resource or Api.Objects.Extension or ClusterTask
+            || AreEqual(before, after)
+        )
         {
             return;
         }
 
         var change = new ChangeRecord
         {
-            Action = before is null ? Action.Created : after is null ? Action.Removed : isRollback ? Action.RolledBack : Action.Changed,
+            Action =
+                before is null ? Action.Created
+                : after is null ? Action.Removed
+                : isRollback ? Action.RolledBack
+                : Action.Changed,
             Kind = subject.GetType().Name.ToLowerInvariant(),
             ObjectId = subject.Id,
             Name = subject is Node node ? NameOf(node) : ObjectNaming.GetName(subject),
@@ -51,13 +60,15 @@ internal sealed class AuthorRecorder(ServerCallContext context)
 
         // All kinds share the names of resources. Nobody knows this id before, so nobody can take the name.
         string id = tx.Ids.NewId();
-        tx.Create(new Resource
-        {
-            Id = id,
-            Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(subject.Id) + id },
-            Kind = ChangeRecords.Kind,
-            Payload = Any.Pack(change),
-        });
+        tx.Create(
+            new Resource
+            {
+                Id = id,
+                Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(subject.Id) + id },
+                Kind = ChangeRecords.Kind,
+                Payload = Any.Pack(change),
+            }
+        );
         if (before is Service && after is Service)
         {
             RevisionHistory.StoreAuthors(tx, subject.Id);
@@ -65,15 +76,16 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     }
 
     // A change of the cluster can create new tokens and keys, although its spec stays the same.
-    private static bool AreEqual(IStoreObject? before, IStoreObject? after) => (before, after) switch
-    {
-        (Service a, Service b) => Equals(ServiceRevisions.Redact(a.Spec), ServiceRevisions.Redact(b.Spec)),
-        (Node a, Node b) => Equals(a.Spec, b.Spec),
-        (Secret a, Secret b) => Equals(a.Spec, b.Spec),
-        (Config a, Config b) => Equals(a.Spec, b.Spec),
-        (Volume a, Volume b) => Equals(a.Spec, b.Spec),
-        _ => false,
-    };
+    private static bool AreEqual(IStoreObject? before, IStoreObject? after) =>
+        (before, after) switch
+        {
+            (Service a, Service b) => Equals(ServiceRevisions.Redact(a.Spec), ServiceRevisions.Redact(b.Spec)),
+            (Node a, Node b) => Equals(a.Spec, b.Spec),
+            (Secret a, Secret b) => Equals(a.Spec, b.Spec),
+            (Config a, Config b) => Equals(a.Spec, b.Spec),
+            (Volume a, Volume b) => Equals(a.Spec, b.Spec),
+            _ => false,
+        };
 
     // The revisions of a service contain its changes.
     private static IEnumerable<string> Summarize(IStoreObject? before, IStoreObject? after)
@@ -86,19 +98,25 @@ internal sealed class AuthorRecorder(ServerCallContext context)
         string?[] parts = (before, after) switch
         {
             (Node { Spec: { } a }, Node { Spec: { } b }) =>
-                [Compare("availability", a.Availability, b.Availability), Compare("role", a.DesiredRole, b.DesiredRole)],
+            [
+                Compare("availability", a.Availability, b.Availability),
+                Compare("role", a.DesiredRole, b.DesiredRole),
+            ],
             (Volume { Spec: { } a }, Volume { Spec: { } b }) => [Compare("availability", a.Availability, b.Availability)],
             (Cluster a, Cluster b) => [Equals(a.RootCa?.JoinTokens, b.RootCa?.JoinTokens) ? null : "join tokens"],
             _ => [],
         };
-        bool hasSameLabels = (before.GetAnnotations() ?? new Annotations()).Labels.Equals((after.GetAnnotations() ?? new Annotations()).Labels);
+        bool hasSameLabels = (before.GetAnnotations() ?? new Annotations()).Labels.Equals(
+            (after.GetAnnotations() ?? new Annotations()).Labels
+        );
         return parts.Append(hasSameLabels ? null : "labels").OfType<string>();
     }
 
     private static string? Compare<T>(string name, T before, T after)
         where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";
 
-    private static string NameOf(Node node) => CallOrigin.Clean(ObjectNaming.GetName(node)) is { Length: > 0 } name ? name
+    private static string NameOf(Node node) =>
+        CallOrigin.Clean(ObjectNaming.GetName(node)) is { Length: > 0 } name ? name
         : CallOrigin.Clean(node.Description?.Hostname ?? "") is { Length: > 0 } host ? host
         : node.Id;
 
@@ -106,7 +124,9 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     private string Describe(IStoreReader state, ICallerIdentity caller)
     {
         Node? node = state.Get<Node>(caller.NodeId);
-        string name = node is not null ? NameOf(node) : ManagedKinds.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
+        string name = node is not null
+            ? NameOf(node)
+            : ManagedKinds.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
         if (caller.Role == CallerRole.Manager)
         {
             return _origin.Tool.Length == 0 ? $"manager {name}".TrimEnd()

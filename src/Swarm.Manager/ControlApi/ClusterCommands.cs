@@ -14,14 +14,20 @@ internal static class ClusterCommands
     // certificate without a key belongs to an external authority.
     public static ClusterSpec KeepSigningKey(Cluster stored, ClusterSpec desired) =>
         desired.CaConfig is { SigningCaKey.IsEmpty: true } authority
-            && stored.Spec?.CaConfig is { SigningCaKey.IsEmpty: false } kept
-            && PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(authority.SigningCaCert))
+        && stored.Spec?.CaConfig is { SigningCaKey.IsEmpty: false } kept
+        && PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(authority.SigningCaCert))
             ? desired.WithCaConfig(authority.WithSigningCaKey(kept.SigningCaKey))
             : desired;
 
     /// <summary>Applies a valid spec and a changed root. Creates a new join token for each secret that is not null.</summary>
     public static Cluster Change(
-        Cluster stored, ClusterSpec desired, RootCA? changedRoot, byte[]? worker, byte[]? manager, DateTimeOffset now)
+        Cluster stored,
+        ClusterSpec desired,
+        RootCA? changedRoot,
+        byte[]? worker,
+        byte[]? manager,
+        DateTimeOffset now
+    )
     {
         ControlRules.ClusterRename.Require((desired.Annotations?.Name ?? "") == (stored.Spec?.Annotations?.Name ?? ""));
         Cluster updated = CertificateBlacklist.ChangeSpec(stored, KeepSigningKey(stored, desired), now);

@@ -16,7 +16,8 @@ internal static class ControlRules
     public static readonly SpecRule ObjectVersion = new(
         "object-version",
         InvalidArgument,
-        "the version of the {0} must be provided: use the version that you read last");
+        "the version of the {0} must be provided: use the version that you read last"
+    );
 
     public static readonly SpecRule ObjectSequence = new("object-sequence", OutOfSequence, "update out of sequence");
 
@@ -25,12 +26,14 @@ internal static class ControlRules
     public static readonly SpecRule NameFree = new(
         "name-free",
         AlreadyExists,
-        "name conflicts with an existing object: {0} {1} already exists");
+        "name conflicts with an existing object: {0} {1} already exists"
+    );
 
     public static readonly SpecRule AnswerSize = new(
         "answer-size",
         ResourceExhausted,
-        "the response has {0} bytes, but the maximum is {1}: request fewer objects, for example with id prefixes");
+        "the response has {0} bytes, but the maximum is {1}: request fewer objects, for example with id prefixes"
+    );
 
     // Rules of the cluster object.
     public static readonly SpecRule ClusterRename = new("cluster-rename", InvalidArgument, "the name of a cluster cannot be changed");
@@ -38,50 +41,59 @@ internal static class ControlRules
     public static readonly SpecRule ClusterSigningKey = new(
         "cluster-signing-key",
         InvalidArgument,
-        "the new key of the certificate authority does not belong to the new root certificate: set both together");
+        "the new key of the certificate authority does not belong to the new root certificate: set both together"
+    );
 
     public static readonly SpecRule ClusterSigningCertificate = new(
         "cluster-signing-certificate",
         InvalidArgument,
-        "the new root certificate cannot be used: {0}");
+        "the new root certificate cannot be used: {0}"
+    );
 
     public static readonly SpecRule ClusterExternalSigner = new(
         "cluster-external-signer",
         FailedPrecondition,
-        "without a key, the cluster needs an external certificate authority for this root certificate: {0}");
+        "without a key, the cluster needs an external certificate authority for this root certificate: {0}"
+    );
 
     public static readonly SpecRule ClusterExternalToExternal = new(
         "cluster-external-to-external",
         FailedPrecondition,
-        "a cluster cannot change from one external certificate authority to another: first change to a root certificate with a key");
+        "a cluster cannot change from one external certificate authority to another: first change to a root certificate with a key"
+    );
 
     // Rules of nodes.
     public static readonly SpecRule NodeLastManager = new(
         "node-last-manager",
         FailedPrecondition,
-        "attempting to demote the last manager of the swarm");
+        "attempting to demote the last manager of the swarm"
+    );
 
     public static readonly SpecRule NodeDemoteQuorum = new(
         "node-demote-quorum",
         FailedPrecondition,
         "can't remove member from the raft: this would result in a loss of quorum: only {1} of the {0} remaining managers are reachable. "
-            + "First restart the managers that are not reachable");
+            + "First restart the managers that are not reachable"
+    );
 
     public static readonly SpecRule NodeRoleAlone = new(
         "node-role-alone",
         FailedPrecondition,
         "nodes cannot be promoted or demoted, because this manager stores the cluster only in memory. "
-            + "Start managers with a state directory to use several managers");
+            + "Start managers with a state directory to use several managers"
+    );
 
     public static readonly SpecRule NodeRemoveManager = new(
         "node-remove-manager",
         FailedPrecondition,
-        "node {0} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal");
+        "node {0} is a cluster manager and is a member of the raft cluster. It must be demoted to worker before removal"
+    );
 
     public static readonly SpecRule NodeRemoveReady = new(
         "node-remove-ready",
         FailedPrecondition,
-        "node {0} is not down and can't be removed");
+        "node {0} is not down and can't be removed"
+    );
 
     // Rules of services.
     public static readonly SpecRule ServiceRename = new("service-rename", Unimplemented, "renaming services is not supported");
@@ -91,88 +103,104 @@ internal static class ControlRules
     public static readonly SpecRule ServiceNetworksMoved = new(
         "service-networks",
         Unimplemented,
-        "networks must be migrated to TaskSpec before being changed");
+        "networks must be migrated to TaskSpec before being changed"
+    );
 
     public static readonly SpecRule ServiceRollback = new(
         "service-rollback",
         FailedPrecondition,
-        "service {0} does not have a previous spec");
+        "service {0} does not have a previous spec"
+    );
 
     public static readonly SpecRule ServiceRevision = new(
         "service-revision",
         FailedPrecondition,
-        "service {0} cannot return to revision {1}: {2}");
+        "service {0} cannot return to revision {1}: {2}"
+    );
 
     public static readonly SpecRule FollowedVersion = new(
         "followed-version",
         InvalidArgument,
-        "the service follows the latest version of {0} {1}, but does not use it: add it to the service, or remove the label {2}");
+        "the service follows the latest version of {0} {1}, but does not use it: add it to the service, or remove the label {2}"
+    );
 
     public static readonly SpecRule StartOrderCycle = new(
         "start-order-cycle",
         InvalidArgument,
-        "service {0} would wait for itself ({1}): remove one of these services from the label " + StartOrder.Label);
+        "service {0} would wait for itself ({1}): remove one of these services from the label " + StartOrder.Label
+    );
 
     public static readonly SpecRule PortTaken = new(
         "port-taken",
         InvalidArgument,
-        "port '{0}' is already in use by service '{1}' ({2}) as {3} port");
+        "port '{0}' is already in use by service '{1}' ({2}) as {3} port"
+    );
 
     // A node can use the port either for its tunnels or for the service.
     public static readonly SpecRule PortDataPath = new(
         "port-data-path",
         InvalidArgument,
-        "port {0}/udp cannot be published, because the nodes use it for the traffic between tasks: publish another port");
+        "port {0}/udp cannot be published, because the nodes use it for the traffic between tasks: publish another port"
+    );
 
     public static readonly SpecRule PortManager = new(
         "port-manager",
         InvalidArgument,
-        "port {0}/tcp cannot be published on all nodes, because the managers use it: publish another port");
+        "port {0}/tcp cannot be published on all nodes, because the managers use it: publish another port"
+    );
 
     public static readonly SpecRule PortGossip = new(
         "port-gossip",
         InvalidArgument,
-        "port {0} cannot be published on all nodes, because Docker Engines use it to connect their networks: publish another port");
+        "port {0} cannot be published on all nodes, because Docker Engines use it to connect their networks: publish another port"
+    );
 
     public static readonly SpecRule PortIngressNetwork = new(
         "port-ingress-network",
         FailedPrecondition,
         "service needs ingress network, but no ingress network is present: create it (swarmctl network create ingress --ingress), "
-            + "or publish the port in host mode");
+            + "or publish the port in host mode"
+    );
 
     public static readonly SpecRule GatewayAdministrator = new(
         "gateway-administrator",
         PermissionDenied,
-        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file");
+        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file"
+    );
 
     public static readonly SpecRule GatewaySetting = new("gateway-setting", InvalidArgument, "{0}");
 
     public static readonly SpecRule HostTaken = new(
         "host-taken",
         InvalidArgument,
-        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path);
+        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path
+    );
 
     public static readonly SpecRule SecretInternal = new(
         "secret-internal",
         InvalidArgument,
-        "secret {0} contains a private key that only managers and gateways receive: use another secret");
+        "secret {0} contains a private key that only managers and gateways receive: use another secret"
+    );
 
     public static readonly SpecRule NetworkFound = new("network-found", InvalidArgument, "network {0} not found");
 
     public static readonly SpecRule NetworkIngress = new(
         "network-ingress",
         InvalidArgument,
-        "Service cannot be explicitly attached to the ingress network \"{0}\"");
+        "Service cannot be explicitly attached to the ingress network \"{0}\""
+    );
 
     public static readonly SpecRule NetworkTwice = new(
         "network-twice",
         InvalidArgument,
-        "the service uses network {0} twice: use each network only once");
+        "the service uses network {0} twice: use each network only once"
+    );
 
     public static readonly SpecRule NetworkHost = new(
         "network-host",
         InvalidArgument,
-        "tasks in network {0} use the network of their node: remove the other networks, and publish ports only in host mode");
+        "tasks in network {0} use the network of their node: remove the other networks, and publish ports only in host mode"
+    );
 
     public static readonly SpecRule SecretFound = new("secret-found", InvalidArgument, "secret not found: {0}");
 
@@ -182,43 +210,47 @@ internal static class ControlRules
     public static readonly SpecRule NetworkIngressPresent = new(
         "network-ingress-present",
         AlreadyExists,
-        "ingress network ({0}) is already present");
+        "ingress network ({0}) is already present"
+    );
 
     public static readonly SpecRule NetworkOverlap = new(
         "network-overlap",
         FailedPrecondition,
-        "subnet {0} overlaps with subnet {1} of network {2}: use another subnet");
+        "subnet {0} overlaps with subnet {1} of network {2}: use another subnet"
+    );
 
     public static readonly SpecRule NetworkPool = new(
         "network-pool",
         FailedPrecondition,
-        "subnet {0} contains the complete address pool {1}, so other networks would get no addresses: use a smaller subnet");
+        "subnet {0} contains the complete address pool {1}, so other networks would get no addresses: use a smaller subnet"
+    );
 
     public static readonly SpecRule NetworkPoolsFull = new(
         "network-pools-full",
         ResourceExhausted,
-        "the address pools ({0}) have no free subnet of the size /{1}: remove unused networks, or create the network with its own subnet");
+        "the address pools ({0}) have no free subnet of the size /{1}: remove unused networks, or create the network with its own subnet"
+    );
 
     public static readonly SpecRule NetworkNodes = new(
         "network-nodes",
         FailedPrecondition,
-        "subnet {0} contains the address {1} of node {2}, so tasks could not reach this node: use another subnet");
+        "subnet {0} contains the address {1} of node {2}, so tasks could not reach this node: use another subnet"
+    );
 
     public static readonly SpecRule NetworkPredefined = new(
         "network-predefined",
         FailedPrecondition,
-        "network {0} ({1}) is a swarm predefined network and cannot be removed");
+        "network {0} ({1}) is a swarm predefined network and cannot be removed"
+    );
 
     // The last argument is the id of the network, for clients that show it instead of the name.
-    public static readonly SpecRule NetworkInUse = new(
-        "network-in-use",
-        FailedPrecondition,
-        "network {0} is in use by {1} {2} ({3})");
+    public static readonly SpecRule NetworkInUse = new("network-in-use", FailedPrecondition, "network {0} is in use by {1} {2} ({3})");
 
     public static readonly SpecRule NetworkIngressInUse = new(
         "network-ingress-in-use",
         FailedPrecondition,
-        "ingress network cannot be removed because service {0} depends on it ({1})");
+        "ingress network cannot be removed because service {0} depends on it ({1})"
+    );
 
     // Rules of secrets, configs, extensions and resources.
     public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, "only updates to Labels are allowed");
@@ -226,35 +258,39 @@ internal static class ControlRules
     public static readonly SpecRule DataVersionFixed = new(
         "data-version-fixed",
         InvalidArgument,
-        "the labels {0} and {1} contain the version of this object, so they cannot be changed: create a new version instead");
+        "the labels {0} and {1} contain the version of this object, so they cannot be changed: create a new version instead"
+    );
 
     public static readonly SpecRule DataInUse = new("data-in-use", InvalidArgument, "{0} '{1}' is in use by the following {2}: {3}");
 
     public static readonly SpecRule ExtensionInUse = new(
         "extension-in-use",
         InvalidArgument,
-        "extension {0} has resources: remove them first");
+        "extension {0} has resources: remove them first"
+    );
 
     public static readonly SpecRule ResourceKind = new(
         "resource-kind",
         InvalidArgument,
-        "kind {0} is not registered: create an extension of this name first");
+        "kind {0} is not registered: create an extension of this name first"
+    );
 
     public static readonly SpecRule ResourceReserved = new(
         "resource-reserved",
         FailedPrecondition,
-        "only the managers write resources of kind {0}: use the other commands of swarmctl to change them");
+        "only the managers write resources of kind {0}: use the other commands of swarmctl to change them"
+    );
 
-    public static readonly SpecRule ResourceRename = new(
-        "resource-rename",
-        InvalidArgument,
-        "the name of a resource cannot be changed");
+    public static readonly SpecRule ResourceRename = new("resource-rename", InvalidArgument, "the name of a resource cannot be changed");
 
     // Rules of cluster volumes.
     public static readonly SpecRule VolumeFixed = new("volume-fixed", InvalidArgument, "{0} cannot be updated");
 
     public static readonly SpecRule VolumeSecretDriver = new(
-        "volume-secret-driver", InvalidArgument, "secret {0} has a driver, which provides data only for tasks: use a secret with data");
+        "volume-secret-driver",
+        InvalidArgument,
+        "secret {0} has a driver, which provides data only for tasks: use a secret with data"
+    );
 
     public static readonly SpecRule VolumeInUse = new("volume-in-use", FailedPrecondition, "volume is still in use");
 }

@@ -46,7 +46,8 @@ internal sealed class ControlService : Control.ControlBase
         ManagerStatusList? managers = null,
         Func<CancellationToken, Task<StoreView>>? read = null,
         IExternalAuthority? external = null,
-        TimeProvider? time = null)
+        TimeProvider? time = null
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(issuer);
@@ -63,7 +64,10 @@ internal sealed class ControlService : Control.ControlBase
         new() { Node = _managers.WithManagerStatus(Read<Node>(await StateAsync(context), request.NodeId)) };
 
     public override async Task<ListNodesResponse> ListNodes(ListNodesRequest request, ServerCallContext context) =>
-        new() { Nodes = { Limit(ListFilter.Nodes(await StateAsync(context), request.Filters ?? new()).Select(_managers.WithManagerStatus)) } };
+        new()
+        {
+            Nodes = { Limit(ListFilter.Nodes(await StateAsync(context), request.Filters ?? new()).Select(_managers.WithManagerStatus)) },
+        };
 
     public override Task<UpdateNodeResponse> UpdateNode(UpdateNodeRequest request, ServerCallContext context)
     {
@@ -79,12 +83,14 @@ internal sealed class ControlService : Control.ControlBase
                 return Update(tx, stored.WithSpec(request.Spec));
             },
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) },
-            request.NodeId);
+            request.NodeId
+        );
     }
 
     public override Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, ServerCallContext context) =>
-        RemoveAsync<Node, RemoveNodeResponse>(
-            request.NodeId, context, (tx, node) => NodeCommands.Remove(tx, node, request.Force, _issuer, _managers.Members));
+        RemoveAsync<Node, RemoveNodeResponse>(request.NodeId, context, (tx, node) =>
+            NodeCommands.Remove(tx, node, request.Force, _issuer, _managers.Members)
+        );
 
     public override async Task<GetTaskResponse> GetTask(GetTaskRequest request, ServerCallContext context) =>
         new() { Task = Read<ClusterTask>(await StateAsync(context), request.TaskId) };
@@ -104,7 +110,10 @@ internal sealed class ControlService : Control.ControlBase
     public override async Task<ListServicesResponse> ListServices(ListServicesRequest request, ServerCallContext context) =>
         new() { Services = { Limit(ListFilter.Services(await StateAsync(context), request.Filters ?? new())) } };
 
-    public override async Task<ListServiceStatusesResponse> ListServiceStatuses(ListServiceStatusesRequest request, ServerCallContext context)
+    public override async Task<ListServiceStatusesResponse> ListServiceStatuses(
+        ListServiceStatusesRequest request,
+        ServerCallContext context
+    )
     {
         StoreView state = await StateAsync(context);
         return new() { Statuses = { Limit(request.Services.Select(id => ServiceStatuses.CountTasks(state, id))) } };
@@ -122,7 +131,8 @@ internal sealed class ControlService : Control.ControlBase
                 ScalingSettings.RequireKnownLabels(request.Spec, stored: null);
                 return ServiceCommands.Create(tx, request.Spec);
             },
-            static (Service o) => new CreateServiceResponse { Service = o });
+            static (Service o) => new CreateServiceResponse { Service = o }
+        );
     }
 
     public override Task<UpdateServiceResponse> UpdateService(UpdateServiceRequest request, ServerCallContext context)
@@ -151,7 +161,8 @@ internal sealed class ControlService : Control.ControlBase
             },
             static (Service o) => new UpdateServiceResponse { Service = o },
             request.ServiceId,
-            rollback);
+            rollback
+        );
     }
 
     /// <inheritdoc/>
@@ -172,7 +183,11 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<CreateNetworkResponse> CreateNetwork(CreateNetworkRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
-        return WriteAsync(context, tx => NetworkCommands.Create(tx, request.Spec), static (Network o) => new CreateNetworkResponse { Network = o });
+        return WriteAsync(
+            context,
+            tx => NetworkCommands.Create(tx, request.Spec),
+            static (Network o) => new CreateNetworkResponse { Network = o }
+        );
     }
 
     public override Task<RemoveNetworkResponse> RemoveNetwork(RemoveNetworkRequest request, ServerCallContext context)
@@ -205,9 +220,10 @@ internal sealed class ControlService : Control.ControlBase
         byte[]? manager = rotation.ManagerJoinToken ? _issuer.CreateTokenSecret() : null;
         var unlock = UnlockKey.Create(_issuer);
         Cluster? known = (await StateAsync(context)).Get<Cluster>(request.ClusterId);
-        RootCA? root = known is not null && known.Meta?.Version?.Index == request.ClusterVersion?.Index
-            ? await _roots.ApplyAsync(known, ClusterCommands.KeepSigningKey(known, request.Spec), context.CancellationToken)
-            : null;
+        RootCA? root =
+            known is not null && known.Meta?.Version?.Index == request.ClusterVersion?.Index
+                ? await _roots.ApplyAsync(known, ClusterCommands.KeepSigningKey(known, request.Spec), context.CancellationToken)
+                : null;
         return await WriteAsync(
             context,
             tx =>
@@ -220,10 +236,14 @@ internal sealed class ControlService : Control.ControlBase
 
                 GatewayChecks.Check(tx, context, request.Spec, stored);
                 Cluster changed = ClusterCommands.Change(stored, request.Spec, root, worker, manager, tx.Now.ToDateTimeOffset());
-                return Update(tx, changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock)));
+                return Update(
+                    tx,
+                    changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock))
+                );
             },
             static (Cluster o) => new UpdateClusterResponse { Cluster = Redaction.Cluster(o) },
-            request.ClusterId);
+            request.ClusterId
+        );
     }
 
     public override async Task<GetSecretResponse> GetSecret(GetSecretRequest request, ServerCallContext context) =>
@@ -238,7 +258,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Create(tx, request.Spec.Annotations.Name, id => new Secret { Id = id, Spec = request.Spec }),
-            static (Secret o) => new CreateSecretResponse { Secret = Redaction.Secret(o) });
+            static (Secret o) => new CreateSecretResponse { Secret = Redaction.Secret(o) }
+        );
     }
 
     public override Task<UpdateSecretResponse> UpdateSecret(UpdateSecretRequest request, ServerCallContext context)
@@ -254,7 +275,8 @@ internal sealed class ControlService : Control.ControlBase
                 return Update(tx, SecretAndConfigCommands.Update(stored, request.Spec!));
             },
             static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) },
-            request.SecretId);
+            request.SecretId
+        );
     }
 
     public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
@@ -276,7 +298,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Create(tx, request.Spec.Annotations.Name, id => new Config { Id = id, Spec = request.Spec }),
-            static (Config o) => new CreateConfigResponse { Config = o });
+            static (Config o) => new CreateConfigResponse { Config = o }
+        );
     }
 
     public override Task<UpdateConfigResponse> UpdateConfig(UpdateConfigRequest request, ServerCallContext context)
@@ -285,9 +308,14 @@ internal sealed class ControlService : Control.ControlBase
         SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Config>());
         return WriteAsync(
             context,
-            tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Config>(tx, request.ConfigId, request.ConfigVersion), request.Spec!)),
+            tx =>
+                Update(
+                    tx,
+                    SecretAndConfigCommands.Update(ReadForUpdate<Config>(tx, request.ConfigId, request.ConfigVersion), request.Spec!)
+                ),
             static (Config o) => new UpdateConfigResponse { Config = o },
-            request.ConfigId);
+            request.ConfigId
+        );
     }
 
     public override Task<RemoveConfigResponse> RemoveConfig(RemoveConfigRequest request, ServerCallContext context) =>
@@ -299,11 +327,12 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<CreateExtensionResponse> CreateExtension(CreateExtensionRequest request, ServerCallContext context)
     {
         SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
-        return WriteAsync(
-            context,
-            tx => Create(
-                tx, request.Annotations.Name, id => new Extension { Id = id, Annotations = request.Annotations, Description = request.Description }),
-            static (Extension o) => new CreateExtensionResponse { Extension = o });
+        return WriteAsync(context, tx => Create(tx, request.Annotations.Name, id => new Extension
+                {
+                    Id = id,
+                    Annotations = request.Annotations,
+                    Description = request.Description,
+                }), static (Extension o) => new CreateExtensionResponse { Extension = o });
     }
 
     public override Task<RemoveExtensionResponse> RemoveExtension(RemoveExtensionRequest request, ServerCallContext context) =>
@@ -324,10 +353,16 @@ internal sealed class ControlService : Control.ControlBase
             tx =>
             {
                 ControlRules.ResourceKind.Require(tx.GetByName<Extension>(request.Kind) is not null, request.Kind);
-                return Create(tx, request.Annotations.Name, id =>
-                    new Resource { Id = id, Annotations = request.Annotations, Kind = request.Kind, Payload = request.Payload });
+                return Create(tx, request.Annotations.Name, id => new Resource
+                {
+                    Id = id,
+                    Annotations = request.Annotations,
+                    Kind = request.Kind,
+                    Payload = request.Payload,
+                });
             },
-            static (Resource o) => new CreateResourceResponse { Resource = o });
+            static (Resource o) => new CreateResourceResponse { Resource = o }
+        );
     }
 
     public override Task<UpdateResourceResponse> UpdateResource(UpdateResourceRequest request, ServerCallContext context)
@@ -337,7 +372,8 @@ internal sealed class ControlService : Control.ControlBase
             context,
             tx => Update(tx, ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)),
             static (Resource o) => new UpdateResourceResponse { Resource = o },
-            request.ResourceId);
+            request.ResourceId
+        );
     }
 
     public override Task<RemoveResourceResponse> RemoveResource(RemoveResourceRequest request, ServerCallContext context) =>
@@ -352,7 +388,11 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<CreateVolumeResponse> CreateVolume(CreateVolumeRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
-        return WriteAsync(context, tx => VolumeCommands.Create(tx, request.Spec), static (Volume o) => new CreateVolumeResponse { Volume = o });
+        return WriteAsync(
+            context,
+            tx => VolumeCommands.Create(tx, request.Spec),
+            static (Volume o) => new CreateVolumeResponse { Volume = o }
+        );
     }
 
     public override Task<UpdateVolumeResponse> UpdateVolume(UpdateVolumeRequest request, ServerCallContext context)
@@ -363,11 +403,14 @@ internal sealed class ControlService : Control.ControlBase
             context,
             tx => Update(tx, VolumeCommands.Update(ReadForUpdate<Volume>(tx, request.VolumeId, request.VolumeVersion), request.Spec!)),
             static (Volume o) => new UpdateVolumeResponse { Volume = o },
-            request.VolumeId);
+            request.VolumeId
+        );
     }
 
     public override Task<RemoveVolumeResponse> RemoveVolume(RemoveVolumeRequest request, ServerCallContext context) =>
-        RemoveAsync<Volume, RemoveVolumeResponse>(request.VolumeId, context, (tx, volume) => VolumeCommands.Remove(tx, volume, request.Force));
+        RemoveAsync<Volume, RemoveVolumeResponse>(request.VolumeId, context, (tx, volume) =>
+            VolumeCommands.Remove(tx, volume, request.Force)
+        );
 
     private static string Create<T>(IStoreTransaction tx, string name, Func<string, T> create)
         where T : class, IStoreObject
@@ -393,7 +436,8 @@ internal sealed class ControlService : Control.ControlBase
         Func<T, TResponse> respond,
         string? changedId = null,
         bool isRollback = false,
-        [CallerMemberName] string name = "")
+        [CallerMemberName] string name = ""
+    )
         where T : class, IStoreObject
     {
         var changes = new AuthorRecorder(context);
@@ -407,7 +451,11 @@ internal sealed class ControlService : Control.ControlBase
     }
 
     private Task<TResponse> RemoveAsync<T, TResponse>(
-        string id, ServerCallContext context, Action<IStoreTransaction, T> remove, [CallerMemberName] string name = "")
+        string id,
+        ServerCallContext context,
+        Action<IStoreTransaction, T> remove,
+        [CallerMemberName] string name = ""
+    )
         where T : class, IStoreObject
         where TResponse : new()
     {

@@ -76,13 +76,19 @@ internal static class GatewayChecks
     }
 
     /// <summary>Finds the services whose own certificate is in a secret: the latest version, or an earlier version that is still served.</summary>
-    public static IEnumerable<Service> FindUsers(IStoreReader state, Secret secret) => state.All<Service>().Where(s =>
-        LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
-        && (HostSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret))));
+    public static IEnumerable<Service> FindUsers(IStoreReader state, Secret secret) =>
+        state
+            .All<Service>()
+            .Where(s =>
+                LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
+                && (HostSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
+            );
 
-    private static bool IsServed(IStoreReader state, Service service, Secret secret) => LabelReader.ReadAll([service])
-        .SelectMany(static s => s.GetHosts())
-        .Any(host => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)))?.SecretId == secret.Id);
+    private static bool IsServed(IStoreReader state, Service service, Secret secret) =>
+        LabelReader
+            .ReadAll([service])
+            .SelectMany(static s => s.GetHosts())
+            .Any(host => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)))?.SecretId == secret.Id);
 
     // A program on a worker calls with the certificate of its node.
     private static void RequireAdministrator(IStoreReader state, ServerCallContext call, string what)

@@ -24,39 +24,49 @@ internal static class ListFilter
         ByIdPrefixes<Network>(state, f.IdPrefixes).Where(o => HasAnnotations(o.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels));
 
     public static IEnumerable<Node> Nodes(IStoreReader state, ListNodesRequest.Types.Filters f) =>
-        ByIdPrefixes<Node>(state, f.IdPrefixes).Where(n =>
-            Is(n.Description?.Hostname ?? "", f.Names)
-            && StartsWith(n.Description?.Hostname ?? "", f.NamePrefixes)
-            && HasLabels(n.Description?.Engine?.Labels, f.Labels)
-            && HasLabels(n.Spec?.Annotations?.Labels, f.NodeLabels)
-            && Is(n.Spec?.Membership ?? NodeSpec.Types.Membership.Pending, f.Memberships)
-            && Is(n.Role, f.Roles));
+        ByIdPrefixes<Node>(state, f.IdPrefixes)
+            .Where(n =>
+                Is(n.Description?.Hostname ?? "", f.Names)
+                && StartsWith(n.Description?.Hostname ?? "", f.NamePrefixes)
+                && HasLabels(n.Description?.Engine?.Labels, f.Labels)
+                && HasLabels(n.Spec?.Annotations?.Labels, f.NodeLabels)
+                && Is(n.Spec?.Membership ?? NodeSpec.Types.Membership.Pending, f.Memberships)
+                && Is(n.Role, f.Roles)
+            );
 
     public static IEnumerable<Service> Services(IStoreReader state, ListServicesRequest.Types.Filters f) =>
-        ByIdPrefixes<Service>(state, f.IdPrefixes).Where(s =>
-            HasAnnotations(s.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels) && Is(RuntimeNames.GetFilterName(s.Spec?.Task), f.Runtimes));
+        ByIdPrefixes<Service>(state, f.IdPrefixes)
+            .Where(s =>
+                HasAnnotations(s.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels)
+                && Is(RuntimeNames.GetFilterName(s.Spec?.Task), f.Runtimes)
+            );
 
     public static IEnumerable<ClusterTask> Tasks(IStoreReader state, ListTasksRequest.Types.Filters f) =>
-        TaskCandidates(state, f).Where(t =>
-            Is(TaskNaming.Name(t), f.Names)
-            && StartsWith(TaskNaming.Name(t), f.NamePrefixes)
-            && StartsWith(t.Id, f.IdPrefixes)
-            && HasLabels(t.ServiceAnnotations?.Labels, f.Labels)
-            && Is(t.ServiceId, f.ServiceIds)
-            && Is(t.NodeId, f.NodeIds)
-            && Is(t.DesiredState, f.DesiredStates)
-            && Is(RuntimeNames.GetFilterName(t.Spec), f.Runtimes)
-            && (!f.UpToDate || IsUpToDate(state, t)));
+        TaskCandidates(state, f)
+            .Where(t =>
+                Is(TaskNaming.Name(t), f.Names)
+                && StartsWith(TaskNaming.Name(t), f.NamePrefixes)
+                && StartsWith(t.Id, f.IdPrefixes)
+                && HasLabels(t.ServiceAnnotations?.Labels, f.Labels)
+                && Is(t.ServiceId, f.ServiceIds)
+                && Is(t.NodeId, f.NodeIds)
+                && Is(t.DesiredState, f.DesiredStates)
+                && Is(RuntimeNames.GetFilterName(t.Spec), f.Runtimes)
+                && (!f.UpToDate || IsUpToDate(state, t))
+            );
 
     public static IEnumerable<Volume> Volumes(IStoreReader state, ListVolumesRequest.Types.Filters f) =>
-        ByIdPrefixes<Volume>(state, f.IdPrefixes).Where(v =>
-            HasAnnotations(v.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels)
-            && Is(v.Spec?.Group ?? "", f.Groups)
-            && Is(v.Spec?.Driver?.Name ?? "", f.Drivers));
+        ByIdPrefixes<Volume>(state, f.IdPrefixes)
+            .Where(v =>
+                HasAnnotations(v.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels)
+                && Is(v.Spec?.Group ?? "", f.Groups)
+                && Is(v.Spec?.Driver?.Name ?? "", f.Drivers)
+            );
 
     public static IEnumerable<Resource> Resources(IStoreReader state, ListResourcesRequest.Types.Filters f) =>
-        (f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes))
-            .Where(r => StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels));
+        (f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes)).Where(r =>
+            StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels)
+        );
 
     // Returns the smallest set of tasks that an index can provide. The caller applies the other filters.
     private static IEnumerable<ClusterTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)
@@ -77,7 +87,8 @@ internal static class ListFilter
 
     // Without prefixes, returns all objects.
     private static IEnumerable<T> ByIdPrefixes<T>(IStoreReader state, RepeatedField<string> idPrefixes)
-        where T : class, IStoreObject => idPrefixes.Count switch
+        where T : class, IStoreObject =>
+        idPrefixes.Count switch
         {
             0 => state.All<T>(),
             1 => state.ByIdPrefix<T>(idPrefixes[0]),
@@ -98,7 +109,11 @@ internal static class ListFilter
         desired.All(w => labels is not null && labels.TryGetValue(w.Key, out string? value) && (w.Value.Length == 0 || w.Value == value));
 
     private static bool HasAnnotations(
-        Annotations? annotations, RepeatedField<string> names, RepeatedField<string> prefixes, MapField<string, string> labels)
+        Annotations? annotations,
+        RepeatedField<string> names,
+        RepeatedField<string> prefixes,
+        MapField<string, string> labels
+    )
     {
         string name = annotations?.Name ?? "";
         return Is(name, names) && StartsWith(name, prefixes) && HasLabels(annotations?.Labels, labels);

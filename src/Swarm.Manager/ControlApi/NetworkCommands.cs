@@ -129,10 +129,13 @@ internal static class NetworkCommands
         }
     }
 
-    private static string Describe(ClusterTask task, IStoreReader state) => task.Spec?.Attachment is null
-        ? TaskNaming.Name(task)
-        : $"{AttachedContainer.Describe(task)} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
+    private static string Describe(ClusterTask task, IStoreReader state) =>
+        task.Spec?.Attachment is null
+            ? TaskNaming.Name(task)
+            : $"{AttachedContainer.Describe(task)} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
 
-    private static string NameOf(Node node) => node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
-        : node.Description is { Hostname.Length: > 0 } machine ? machine.Hostname : node.Id;
+    private static string NameOf(Node node) =>
+        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
+        : node.Description is { Hostname.Length: > 0 } machine ? machine.Hostname
+        : node.Id;
 }

@@ -32,9 +32,10 @@ internal static class NodeCommands
 
     // Managers that left the cluster, or that existed before a new cluster was forced, still have the role of a manager, but are no members.
     // Members that are being demoted do not count either.
-    private static bool HasOtherManager(IStoreReader state, Node node, IReadOnlyList<ManagerMember> members) => members.Count == 0
-        ? state.All<Node>().Any(n => n.Id != node.Id && n.Spec?.DesiredRole == NodeRole.Manager)
-        : members.Any(m => m.NodeId != node.Id && !m.IsLearner && state.Get<Node>(m.NodeId)?.Spec?.DesiredRole == NodeRole.Manager);
+    private static bool HasOtherManager(IStoreReader state, Node node, IReadOnlyList<ManagerMember> members) =>
+        members.Count == 0
+            ? state.All<Node>().Any(n => n.Id != node.Id && n.Spec?.DesiredRole == NodeRole.Manager)
+            : members.Any(m => m.NodeId != node.Id && !m.IsLearner && state.Get<Node>(m.NodeId)?.Spec?.DesiredRole == NodeRole.Manager);
 
     // The remaining managers must still have a reachable majority. ManagerMembership checks this again before it removes the member.
     private static void CheckQuorum(Node node, IReadOnlyList<ManagerMember> members)
@@ -42,8 +43,7 @@ internal static class NodeCommands
         ManagerMember[] voters = [.. members.Where(static m => !m.IsLearner)];
         ManagerMember[] rest = [.. voters.Where(m => m.NodeId != node.Id)];
         int reachable = rest.Count(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable);
-        ControlRules.NodeDemoteQuorum.Require(
-            rest.Length == voters.Length || reachable >= (rest.Length / 2) + 1, rest.Length, reachable);
+        ControlRules.NodeDemoteQuorum.Require(rest.Length == voters.Length || reachable >= (rest.Length / 2) + 1, rest.Length, reachable);
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>
@@ -55,9 +55,10 @@ internal static class NodeCommands
     public static void Remove(IStoreTransaction tx, Node node, bool force, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
         // A node that was promoted but has not joined the Raft group has no vote. It can be removed.
-        bool isMember = members.Count > 0
-            ? members.Any(m => m.NodeId == node.Id)
-            : node.Spec?.DesiredRole == NodeRole.Manager || node.Role == NodeRole.Manager;
+        bool isMember =
+            members.Count > 0
+                ? members.Any(m => m.NodeId == node.Id)
+                : node.Spec?.DesiredRole == NodeRole.Manager || node.Role == NodeRole.Manager;
         bool isReady = !force && node.Status?.State == NodeStatus.Types.State.Ready;
 
         // A demoted node stays a member for some time. Then the first rule would require a demotion that the user has already requested.

@@ -27,7 +27,8 @@ internal static class PortChecks
                     port.PublishedPort,
                     other.Spec?.Annotations?.Name,
                     other.Id,
-                    PublishesOnAllNodes(other, port) ? "an ingress" : "a host-published");
+                    PublishesOnAllNodes(other, port) ? "an ingress" : "a host-published"
+                );
             }
         }
     }
@@ -54,12 +55,14 @@ internal static class PortChecks
             ControlRules.PortManager.Require(
                 port.Protocol != PortConfig.Types.Protocol.Tcp
                     || !managers.Any(m => m.Addr.EndsWith($":{port.PublishedPort}", StringComparison.Ordinal)),
-                port.PublishedPort);
+                port.PublishedPort
+            );
             ControlRules.PortGossip.Require(
                 port.PublishedPort != DockerWorkers.GossipPort
                     || port.Protocol == PortConfig.Types.Protocol.Sctp
                     || !state.All<Node>().Any(static n => DockerWorkers.IsDockerEngine(n) || DockerWorkers.HasGossip(n)),
-                port.PublishedPort);
+                port.PublishedPort
+            );
         }
     }
 
@@ -72,14 +75,23 @@ internal static class PortChecks
     /// <param name="port">The port to publish. A published port of 0 has no conflicts.</param>
     /// <param name="serviceId">The id of the service that publishes the port. Empty for a new service.</param>
     /// <returns>The other service. Null if the port is free.</returns>
-    public static Service? FindUser(IStoreReader state, PortConfig port, string serviceId) => port.PublishedPort == 0
-        ? null
-        : state.ServicesByPublishedPort(port.PublishedPort).FirstOrDefault(s => s.Id != serviceId && GetPorts(s).Any(port.ConflictsWith));
+    public static Service? FindUser(IStoreReader state, PortConfig port, string serviceId) =>
+        port.PublishedPort == 0
+            ? null
+            : state
+                .ServicesByPublishedPort(port.PublishedPort)
+                .FirstOrDefault(s => s.Id != serviceId && GetPorts(s).Any(port.ConflictsWith));
 
-    private static IEnumerable<PortConfig> GetPorts(Service service) => (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []);
+    private static IEnumerable<PortConfig> GetPorts(Service service) =>
+        (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []);
 
-    private static bool PublishesOnAllNodes(Service service, PortConfig port) => GetPorts(service).Any(p =>
-        p.PublishedPort == port.PublishedPort && p.Protocol == port.Protocol && p.PublishMode == PortConfig.Types.PublishMode.Ingress);
+    private static bool PublishesOnAllNodes(Service service, PortConfig port) =>
+        GetPorts(service)
+            .Any(p =>
+                p.PublishedPort == port.PublishedPort
+                && p.Protocol == port.Protocol
+                && p.PublishMode == PortConfig.Types.PublishMode.Ingress
+            );
 
     private static bool IsOnAllAddresses(ServiceSpec spec, PortConfig port) =>
         PublishOptions.Get(spec.Annotations, port).HostAddress is null;

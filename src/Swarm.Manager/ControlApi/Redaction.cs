@@ -12,10 +12,7 @@ internal static class Redaction
     /// <returns>A copy for a response.</returns>
     public static Cluster Cluster(Cluster cluster)
     {
-        Cluster copy = cluster
-            .WithNetworkBootstrapKeys([])
-            .WithUnlockKeys([])
-            .WithEncryptionKeyLamportClock(0);
+        Cluster copy = cluster.WithNetworkBootstrapKeys([]).WithUnlockKeys([]).WithEncryptionKeyLamportClock(0);
         if (cluster.RootCa is { } root)
         {
             RootRotation? rotation = root.RootRotation?.WithCaKey(ByteString.Empty);

@@ -31,12 +31,15 @@ internal static class RequestedObjects
         T stored = Read<T>(state, id);
         ControlRules.ObjectVersion.Require(version is not null, KindOf<T>());
         ControlRules.ObjectSequence.Require(
-            stored.Meta?.Version?.Index == version!.Index || (stored is Service service && ScalingWrite.HasOnlyScaledSince(state, service, version.Index)));
+            stored.Meta?.Version?.Index == version!.Index
+                || (stored is Service service && ScalingWrite.HasOnlyScaledSince(state, service, version.Index))
+        );
         return stored;
     }
 
     /// <summary>Finds a network by its id, or by its name if the id is empty.</summary>
-    public static Network ReadNetwork(IStoreReader state, string id, string name) => id.Length > 0
-        ? Read<Network>(state, id)
-        : state.GetByName<Network>(name) ?? throw ControlRules.ObjectExists.Rejection(KindOf<Network>(), name);
+    public static Network ReadNetwork(IStoreReader state, string id, string name) =>
+        id.Length > 0
+            ? Read<Network>(state, id)
+            : state.GetByName<Network>(name) ?? throw ControlRules.ObjectExists.Rejection(KindOf<Network>(), name);
 }

@@ -46,6 +46,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
                 Service written = tx.Get<Service>(stored.Id)!;
                 return state => new RollBackToRevisionResponse { Service = state.Get<Service>(written.Id) ?? written };
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 }

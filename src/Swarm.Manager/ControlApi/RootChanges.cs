@@ -72,17 +72,21 @@ internal sealed class RootChanges(CertificateIssuer issuer, ExternalSigner exter
         {
             ControlRules.ClusterExternalToExternal.Require(!next.KeyPem.IsEmpty);
             IReadOnlyList<Uri> addresses = ExternalSigner.GetAddresses(config, root.CaCert, root.CaCert);
-            ControlRules.ClusterExternalSigner.Require(addresses.Count > 0, "the settings name no authority for the current root certificate");
+            ControlRules.ClusterExternalSigner.Require(
+                addresses.Count > 0,
+                "the settings name no authority for the current root certificate"
+            );
             cross = await external.CrossSignAsync(addresses, root.CaCert, next, cancellationToken);
         }
 
-        return root
-            .WithRootRotation(new RootRotation
-            {
-                CaCert = PemCertificates.Normalize(next.CertificatePem),
-                CaKey = next.KeyPem,
-                CrossSignedCaCert = PemCertificates.Normalize(cross),
-            })
+        return root.WithRootRotation(
+                new RootRotation
+                {
+                    CaCert = PemCertificates.Normalize(next.CertificatePem),
+                    CaKey = next.KeyPem,
+                    CrossSignedCaCert = PemCertificates.Normalize(cross),
+                }
+            )
             .WithLastForcedRotation(config.ForceRotate);
     }
 
@@ -111,7 +115,9 @@ internal sealed class RootChanges(CertificateIssuer issuer, ExternalSigner exter
         }
 
         ControlRules.ClusterSigningCertificate.Require(
-            authority.NotAfter >= time.GetUtcNow() + MinValidity, "it must be valid for at least one more year");
+            authority.NotAfter >= time.GetUtcNow() + MinValidity,
+            "it must be valid for at least one more year"
+        );
         if (config.SigningCaKey.IsEmpty)
         {
             await RequireExternalAsync(root, config, certificate, cancellationToken);
@@ -123,7 +129,8 @@ internal sealed class RootChanges(CertificateIssuer issuer, ExternalSigner exter
         // Nodes could not distinguish the new root from the old one.
         ControlRules.ClusterSigningCertificate.Require(
             certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.IsKeyOf(root.CaCert, config.SigningCaKey),
-            "it must have another key than the current root certificate");
+            "it must have another key than the current root certificate"
+        );
     }
 
     private async Task RequireExternalAsync(RootCA root, CAConfig config, ByteString certificate, CancellationToken cancellationToken)

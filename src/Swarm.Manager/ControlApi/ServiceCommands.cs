@@ -16,9 +16,18 @@ internal static class ServiceCommands
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
         RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
-        ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(DeployedReplicas.Deploy(spec, stored: null), stored: null), serviceId: "");
+        ServiceSpec resolved = ServiceReferences.Check(
+            tx,
+            ScaledReplicas.Resolve(DeployedReplicas.Deploy(spec, stored: null), stored: null),
+            serviceId: ""
+        );
         string id = tx.Ids.NewId();
-        var service = new Service { Id = id, Spec = resolved, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } };
+        var service = new Service
+        {
+            Id = id,
+            Spec = resolved,
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+        };
         if (service.IsJob())
         {
             // The first run of a job with a schedule starts at its first planned time.
@@ -34,15 +43,15 @@ internal static class ServiceCommands
     /// <returns>The changed service. The caller must write it.</returns>
     public static Service Update(IStoreTransaction tx, Service stored, ServiceSpec spec)
     {
-        ControlRules.ServiceRename.Require(
-            string.Equals(spec.Annotations.Name, stored.Spec.Annotations.Name, StringComparison.Ordinal));
+        ControlRules.ServiceRename.Require(string.Equals(spec.Annotations.Name, stored.Spec.Annotations.Name, StringComparison.Ordinal));
         ControlRules.ServiceModeFixed.Require(spec.ModeCase == stored.Spec.ModeCase);
         spec = DeployedReplicas.Update(spec, stored.Spec, () => RevisionHistory.Read(tx, stored).Select(static r => r.Spec));
         ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored.Spec), stored.Id).Clone();
         SpecForm.Keep(resolved, stored.Spec);
 #pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.
         ControlRules.ServiceNetworksMoved.Require(
-            resolved.Networks.Equals(stored.Spec.Networks) || !resolved.Task.Networks.Equals(stored.Spec.Task.Networks));
+            resolved.Networks.Equals(stored.Spec.Networks) || !resolved.Task.Networks.Equals(stored.Spec.Task.Networks)
+        );
 #pragma warning restore CS0612
         Service updated = RevisionHistory.ChangeSpec(tx, stored, resolved);
         updated.JobStatus = GetJobStatus(tx, stored, resolved);
@@ -67,9 +76,14 @@ internal static class ServiceCommands
             revision is not null,
             stored.Spec?.Annotations?.Name,
             number,
-            $"its history has the revisions {string.Join(", ", history.Select(static r => r.Number))}");
+            $"its history has the revisions {string.Join(", ", history.Select(static r => r.Number))}"
+        );
         ControlRules.ServiceRevision.Require(
-            revision!.Spec is not null, stored.Spec?.Annotations?.Name, number, "its spec was too large for the history");
+            revision!.Spec is not null,
+            stored.Spec?.Annotations?.Name,
+            number,
+            "its spec was too large for the history"
+        );
         if (ServiceRevisions.FindCurrent(stored, history)?.Number == number)
         {
             return null;
@@ -96,12 +110,14 @@ internal static class ServiceCommands
         updated.JobStatus = GetJobStatus(tx, stored, updated.Spec);
 
         // The tasks of a job are not updated: the next run uses the new spec.
-        updated.UpdateStatus = stored.IsJob() ? null : new UpdateStatus
-        {
-            State = UpdateStatus.Types.UpdateState.RollbackStarted,
-            Message = "manually requested rollback",
-            StartedAt = tx.Now,
-        };
+        updated.UpdateStatus = stored.IsJob()
+            ? null
+            : new UpdateStatus
+            {
+                State = UpdateStatus.Types.UpdateState.RollbackStarted,
+                Message = "manually requested rollback",
+                StartedAt = tx.Now,
+            };
         return updated;
     }
 

@@ -88,7 +88,9 @@ internal static class ServiceReferences
     {
         NetworkAttachmentConfig? host = Array.Find(networks, n => state.Get<Network>(n.Target)?.GetDriver() == NetworkObjects.Host);
         ControlRules.NetworkHost.Require(
-            host is null || (networks.Length == 1 && !NetworkUsers.NeedsIngress(spec.Endpoint)), NameOf(state, host));
+            host is null || (networks.Length == 1 && !NetworkUsers.NeedsIngress(spec.Endpoint)),
+            NameOf(state, host)
+        );
     }
 
     private static string? NameOf(IStoreReader state, NetworkAttachmentConfig? attachment) =>
@@ -97,9 +99,11 @@ internal static class ServiceReferences
     private static void Data(IStoreReader state, ServiceSpec service)
     {
         TaskSpec spec = service.Task;
-        IEnumerable<(string Id, string Name)> secrets = (spec.Container?.Secrets ?? []).Select(static s => (s.SecretId, s.SecretName))
+        IEnumerable<(string Id, string Name)> secrets = (spec.Container?.Secrets ?? [])
+            .Select(static s => (s.SecretId, s.SecretName))
             .Concat(References(spec, ResourceType.Secret));
-        IEnumerable<(string Id, string Name)> configs = (spec.Container?.Configs ?? []).Select(static c => (c.ConfigId, c.ConfigName))
+        IEnumerable<(string Id, string Name)> configs = (spec.Container?.Configs ?? [])
+            .Select(static c => (c.ConfigId, c.ConfigName))
             .Concat(References(spec, ResourceType.Config));
         Dictionary<string, Secret> foundSecrets = Find<Secret>(state, secrets, ControlRules.SecretFound);
         GatewayChecks.RequireNoKeys(foundSecrets.Values);
@@ -121,7 +125,11 @@ internal static class ServiceReferences
         HashSet<string> names = new(used.Select(static a => DataVersion.Of(a).Name), StringComparer.OrdinalIgnoreCase);
         string? unused = followed.FirstOrDefault(name => !names.Contains(name));
         ControlRules.FollowedVersion.Require(
-            unused is null, type.ToString().ToLowerInvariant(), unused, LatestVersions.GetLabel(type, unused ?? ""));
+            unused is null,
+            type.ToString().ToLowerInvariant(),
+            unused,
+            LatestVersions.GetLabel(type, unused ?? "")
+        );
     }
 
     private static Dictionary<string, T> Find<T>(IStoreReader state, IEnumerable<(string Id, string Name)> references, SpecRule found)

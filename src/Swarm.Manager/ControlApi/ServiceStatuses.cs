@@ -49,8 +49,10 @@ internal static class ServiceStatuses
         status.DesiredTasks = service.Spec?.ModeCase switch
         {
             ServiceSpec.ModeOneofCase.Replicated => service.Spec.Replicated.Replicas,
-            ServiceSpec.ModeOneofCase.ReplicatedJob when service.Spec.ReplicatedJob.MaxConcurrent == 0 =>
-                service.Spec.ReplicatedJob.TotalCompletions,
+            ServiceSpec.ModeOneofCase.ReplicatedJob when service.Spec.ReplicatedJob.MaxConcurrent == 0 => service
+                .Spec
+                .ReplicatedJob
+                .TotalCompletions,
             ServiceSpec.ModeOneofCase.ReplicatedJob => service.Spec.ReplicatedJob.MaxConcurrent,
             ServiceSpec.ModeOneofCase.Global => running,
             _ => desired,

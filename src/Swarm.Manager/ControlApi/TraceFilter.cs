@@ -14,7 +14,10 @@ namespace Swarm.Manager.ControlApi;
 internal sealed class TraceFilter(TimeProvider time) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+        TRequest request,
+        ServerCallContext context,
+        UnaryServerMethod<TRequest, TResponse> continuation
+    )
     {
         ServiceSpec? spec = request switch
         {

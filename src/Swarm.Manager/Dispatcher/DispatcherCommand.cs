@@ -27,20 +27,30 @@ internal abstract record DispatcherCommand(string Name)
     {
         public abstract ServedNodeWrites ToRequest();
 
-        public static ForNodes FromRequest(ServedNodeWrites request, string appliedBy) => request switch
-        {
-            { Rejection: { } rejection } => new RejectTask(appliedBy, rejection.TaskId, rejection.Reason),
-            { Release: { } release } => new ReleaseVolumes(release.NodeId, release.VolumeIds),
-            _ => new WriteStatuses(
-                appliedBy,
-                [.. request.Statuses.Where(static s => s.Status is not null).Select(static s => new StatusWrite(s.NodeId, s.TaskId, s.Status, 0, 0))]),
-        };
+        public static ForNodes FromRequest(ServedNodeWrites request, string appliedBy) =>
+            request switch
+            {
+                { Rejection: { } rejection } => new RejectTask(appliedBy, rejection.TaskId, rejection.Reason),
+                { Release: { } release } => new ReleaseVolumes(release.NodeId, release.VolumeIds),
+                _ => new WriteStatuses(
+                    appliedBy,
+                    [
+                        .. request
+                            .Statuses.Where(static s => s.Status is not null)
+                            .Select(static s => new StatusWrite(s.NodeId, s.TaskId, s.Status, 0, 0)),
+                    ]
+                ),
+            };
     }
 
     /// <summary>Records that a node no longer uses volumes.</summary>
     public sealed record ReleaseVolumes(string NodeId, IReadOnlyList<string> VolumeIds) : ForNodes("dispatcher.volumes")
     {
-        public override ServedNodeWrites ToRequest() => new() { Release = new() { NodeId = NodeId, VolumeIds = { VolumeIds } } };
+        public override ServedNodeWrites ToRequest() =>
+            new()
+            {
+                Release = new() { NodeId = NodeId, VolumeIds = { VolumeIds } },
+            };
 
         public override void Apply(IStoreTransaction transaction)
         {
@@ -76,7 +86,8 @@ internal abstract record DispatcherCommand(string Name)
         private static Node? Changed(IStoreReader state, Node node, NodeWrite write)
         {
             NodeDescription? description = write.Description is null
-                ? null : HostnameClaims.Complete(state, node, KnownCertificates.Complete(node, KeepLast(node, write.Description)));
+                ? null
+                : HostnameClaims.Complete(state, node, KnownCertificates.Complete(node, KeepLast(node, write.Description)));
             var status = new NodeStatus
             {
                 State = write.State,
@@ -109,20 +120,31 @@ internal abstract record DispatcherCommand(string Name)
     {
         private static readonly TimeSpan MaxRepeatTime = TimeSpan.FromSeconds(20);
 
-        public override ServedNodeWrites ToRequest() => new()
-        {
-            Statuses = { Statuses.Select(static s => new ServedNodeWrites.Types.Update { NodeId = s.NodeId, TaskId = s.TaskId, Status = s.Status }) },
-        };
+        public override ServedNodeWrites ToRequest() =>
+            new()
+            {
+                Statuses =
+                {
+                    Statuses.Select(static s => new ServedNodeWrites.Types.Update
+                    {
+                        NodeId = s.NodeId,
+                        TaskId = s.TaskId,
+                        Status = s.Status,
+                    }),
+                },
+            };
 
         public override void Apply(IStoreTransaction transaction)
         {
             foreach (StatusWrite write in Statuses)
             {
-                if (transaction.Get<ClusterTask>(write.TaskId) is { } task
+                if (
+                    transaction.Get<ClusterTask>(write.TaskId) is { } task
                     && task.NodeId == write.NodeId
                     && write.Status.State >= task.ObservedState()
                     && !SameReport(task.Status, write.Status)
-                    && !IsOvertaken(task.Status, write.Status, transaction.Now))
+                    && !IsOvertaken(task.Status, write.Status, transaction.Now)
+                )
                 {
                     ClusterTaskStatus status = write.Status.ShallowCopy();
                     status.AppliedBy = AppliedBy;
@@ -139,7 +161,8 @@ internal abstract record DispatcherCommand(string Name)
 
         // A follower repeats a write for some seconds. Meanwhile, the node can report again. Later, an older time only shows that its clock was set.
         private static bool IsOvertaken(ClusterTaskStatus? stored, ClusterTaskStatus reported, Timestamp now) =>
-            stored?.State == reported.State && reported.Timestamp.ToTime() < stored.Timestamp.ToTime()
+            stored?.State == reported.State
+            && reported.Timestamp.ToTime() < stored.Timestamp.ToTime()
             && now.ToTime() - stored.AppliedAt.ToTime() < MaxRepeatTime;
 
         // The fields that a manager adds are not part of the report.
@@ -160,21 +183,29 @@ internal abstract record DispatcherCommand(string Name)
     /// <summary>Rejects a task before its node starts it.</summary>
     public sealed record RejectTask(string AppliedBy, string TaskId, string Reason) : ForNodes("dispatcher.reject")
     {
-        public override ServedNodeWrites ToRequest() => new() { Rejection = new() { TaskId = TaskId, Reason = Reason } };
+        public override ServedNodeWrites ToRequest() =>
+            new()
+            {
+                Rejection = new() { TaskId = TaskId, Reason = Reason },
+            };
 
         public override void Apply(IStoreTransaction transaction)
         {
             if (transaction.Get<ClusterTask>(TaskId) is { } task && CanBeRejected(task))
             {
-                transaction.Update(task.WithStatus(new ClusterTaskStatus
-                {
-                    State = TaskState.Rejected,
-                    Message = "rejected by the manager",
-                    Err = Reason,
-                    Timestamp = transaction.Now,
-                    AppliedBy = AppliedBy,
-                    AppliedAt = transaction.Now,
-                }));
+                transaction.Update(
+                    task.WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = TaskState.Rejected,
+                            Message = "rejected by the manager",
+                            Err = Reason,
+                            Timestamp = transaction.Now,
+                            AppliedBy = AppliedBy,
+                            AppliedAt = transaction.Now,
+                        }
+                    )
+                );
             }
         }
 

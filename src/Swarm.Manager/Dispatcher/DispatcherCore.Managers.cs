@@ -91,7 +91,10 @@ internal sealed partial class DispatcherCore
     {
         if (_directory is { } directory)
         {
-            _outputs.Send(stream, new ServedNodeChangesResponse { Index = index, MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) } });
+            _outputs.Send(
+                stream,
+                new ServedNodeChangesResponse { Index = index, MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) } }
+            );
             Disconnect(directory.OnReport(NodeDirectory.OwnLink, [], _view, now), now);
         }
     }

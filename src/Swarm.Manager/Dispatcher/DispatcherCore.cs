@@ -52,9 +52,16 @@ internal sealed partial class DispatcherCore : IReactorCore
         [ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume, ObjectKind.Task];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(
-        _heartbeats.NextTimer, _directory?.NextTimer, _reports.NextTimer, _assignments.NextTimer, _taskStatuses.NextTimer, _portWaits.NextTimer,
-        _secrets.NextTimer);
+    public DateTimeOffset? NextTimer =>
+        TimerQueue.Earliest(
+            _heartbeats.NextTimer,
+            _directory?.NextTimer,
+            _reports.NextTimer,
+            _assignments.NextTimer,
+            _taskStatuses.NextTimer,
+            _portWaits.NextTimer,
+            _secrets.NextTimer
+        );
 
     /// <summary>The number of nodes that are connected to this manager.</summary>
     public int ConnectedNodes => _sessions.ConnectedNodes;
@@ -186,7 +193,14 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <param name="now">The current time.</param>
     /// <param name="mayBeBehind">True if the first message must wait for <see cref="OnDrained"/>, because the state can be outdated.</param>
     public void OpenSession(
-        long stream, string nodeId, string sessionId, NodeDescription? description, string addr, DateTimeOffset now, bool mayBeBehind = false)
+        long stream,
+        string nodeId,
+        string sessionId,
+        NodeDescription? description,
+        string addr,
+        DateTimeOffset now,
+        bool mayBeBehind = false
+    )
     {
         Node node;
         NodeSession session;
@@ -208,8 +222,10 @@ internal sealed partial class DispatcherCore : IReactorCore
         }
 
         (session.Address, session.Description, session.Problem) = (addr, description, (description ?? node.Description).GetProblem());
-        session.PortWait = !_portWaits.OnSession(node, description, addr, _sessions.Managers) ? PortWait.None
-            : DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)) ? PortWait.KeysAndTasks : PortWait.Keys;
+        session.PortWait =
+            !_portWaits.OnSession(node, description, addr, _sessions.Managers) ? PortWait.None
+            : DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)) ? PortWait.KeysAndTasks
+            : PortWait.Keys;
         ResumeAssignments(nodeId, now);
         _heartbeats.OnConnected(nodeId, now);
         Report(session, now);
@@ -311,7 +327,8 @@ internal sealed partial class DispatcherCore : IReactorCore
         string nodeId,
         string sessionId,
         IReadOnlyList<UpdateTaskStatusRequest.Types.TaskStatusUpdate> updates,
-        DateTimeOffset now)
+        DateTimeOffset now
+    )
     {
         try
         {
@@ -344,7 +361,10 @@ internal sealed partial class DispatcherCore : IReactorCore
         Node node = (_isServing ? _view.Get<Node>(nodeId) : throw NoLeader())
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node not registered: {nodeId}");
         return description?.CalculateSize() > MaxDescriptionBytes
-            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the description of the node is larger than {MaxDescriptionBytes} bytes")
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the description of the node is larger than {MaxDescriptionBytes} bytes"
+            )
             : node;
     }
 

@@ -51,7 +51,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         string advertiseAddress,
         IIdGenerator ids,
         ulong seed,
-        ILogger? logger = null)
+        ILogger? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -98,7 +99,11 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers)));
     }
 
-    public override async Task Session(SessionRequest request, IServerStreamWriter<SessionMessage> responseStream, ServerCallContext context)
+    public override async Task Session(
+        SessionRequest request,
+        IServerStreamWriter<SessionMessage> responseStream,
+        ServerCallContext context
+    )
     {
         ICallerIdentity caller = context.GetCaller();
         string addr = GetAddress(caller);
@@ -107,8 +112,12 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
 
         // Only the latest state can reject a node, or end its session.
-        if (_link is not null && _writer.Committed.Get<Node>(caller.NodeId) is not { Status.State: NodeStatus.Types.State.Ready }
-            and not { Status.Message: NodeSession.ClosedMessage })
+        if (
+            _link is not null
+            && _writer.Committed.Get<Node>(caller.NodeId)
+                is not { Status.State: NodeStatus.Types.State.Ready }
+                    and not { Status.Message: NodeSession.ClosedMessage }
+        )
         {
             await _group!.ReadAsync(context.CancellationToken);
         }
@@ -123,33 +132,42 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                     CatchUp(stream, context.CancellationToken);
                 }
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     public override Task Assignments(
-        AssignmentsRequest request, IServerStreamWriter<AssignmentsMessage> responseStream, ServerCallContext context)
+        AssignmentsRequest request,
+        IServerStreamWriter<AssignmentsMessage> responseStream,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
         return _reactor.ServeAsync(
             responseStream,
             (stream, now) => _core.OpenAssignments(stream, nodeId, request.SessionId, now),
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     public override Task<HeartbeatResponse> Heartbeat(HeartbeatRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.Mailbox.InvokeAsync(() => _reactor.Step(now => new HeartbeatResponse
-        {
-            Period = Duration.FromTimeSpan(_core.OnHeartbeat(nodeId, request.SessionId, now)),
-        }));
+        return _reactor.Mailbox.InvokeAsync(() =>
+            _reactor.Step(now => new HeartbeatResponse
+            {
+                Period = Duration.FromTimeSpan(_core.OnHeartbeat(nodeId, request.SessionId, now)),
+            })
+        );
     }
 
     public override Task<UpdateTaskStatusResponse> UpdateTaskStatus(UpdateTaskStatusRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
         return CallCoreAsync<UpdateTaskStatusResponse>(
-            (number, now) => _core.OnStatuses(number, nodeId, request.SessionId, request.Updates, now), context.CancellationToken);
+            (number, now) => _core.OnStatuses(number, nodeId, request.SessionId, request.Updates, now),
+            context.CancellationToken
+        );
     }
 
     /// <summary>Processes the announcement that a node will shut down or restart.</summary>
@@ -168,7 +186,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                     _core.OnNodeShutdown(number, nodeId, request.SessionId, now);
                 }
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
         _reactor.Mailbox.Post(() => _link?.WatchQuorum(call));
         return call;
     }
@@ -220,9 +239,10 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             return addr;
         }
 
-        string advertised = caller.NodeId == _managerNodeId
-            ? _localAddr
-            : GetHost(_managers.FirstOrDefault(m => m.Peer?.NodeId == caller.NodeId)?.Peer.Addr ?? "");
+        string advertised =
+            caller.NodeId == _managerNodeId
+                ? _localAddr
+                : GetHost(_managers.FirstOrDefault(m => m.Peer?.NodeId == caller.NodeId)?.Peer.Addr ?? "");
         return IPAddress.TryParse(advertised, out _) ? advertised : addr;
     }
 
@@ -257,7 +277,10 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            error = string.Create(CultureInfo.InvariantCulture, $"no response within {DispatcherOptions.SecretTimeout.TotalSeconds:0.###} s");
+            error = string.Create(
+                CultureInfo.InvariantCulture,
+                $"no response within {DispatcherOptions.SecretTimeout.TotalSeconds:0.###} s"
+            );
         }
         catch (Exception e)
         {
@@ -313,7 +336,11 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         switch (output)
         {
             case DispatcherOutput.Post post:
-                _reactor.Run(post.Command.Name, () => WriteAsync(post.Command, _reactor.Stopping), (error, now) => _core.OnPosted(post.Id, error, now));
+                _reactor.Run(
+                    post.Command.Name,
+                    () => WriteAsync(post.Command, _reactor.Stopping),
+                    (error, now) => _core.OnPosted(post.Id, error, now)
+                );
                 break;
             case DispatcherOutput.Report report:
                 _link!.Send(report.Changes);

@@ -55,8 +55,12 @@ internal static class HostnameClaims
     /// <param name="nodeId">The id of the node that had the name.</param>
     public static void Release(IStoreTransaction tx, string nodeId)
     {
-        foreach (Node node in tx.NodesWithHostnameOf(nodeId).Where(n => GetLabel(n.Description).StartsWith(nodeId, StringComparison.Ordinal))
-            .OrderBy(static n => GetLabel(n.Description).EndsWith(Renamed, StringComparison.Ordinal)).ToArray())
+        foreach (
+            Node node in tx.NodesWithHostnameOf(nodeId)
+                .Where(n => GetLabel(n.Description).StartsWith(nodeId, StringComparison.Ordinal))
+                .OrderBy(static n => GetLabel(n.Description).EndsWith(Renamed, StringComparison.Ordinal))
+                .ToArray()
+        )
         {
             NodeDescription description = Complete(tx, node, node.Description);
             if (description != node.Description)
@@ -76,12 +80,20 @@ internal static class HostnameClaims
         }
 
         bool isRenamed = stored.Description is not null && !(isSame && !former.EndsWith(Renamed, StringComparison.Ordinal));
-        Node? owner = state.NodesWithHostname(name).FirstOrDefault(n => n.Id != stored.Id && HasName(n, name)
-            && GetLabel(n.Description).Length == 0 && (isRenamed || n.Status?.State != NodeStatus.Types.State.Down));
+        Node? owner = state
+            .NodesWithHostname(name)
+            .FirstOrDefault(n =>
+                n.Id != stored.Id
+                && HasName(n, name)
+                && GetLabel(n.Description).Length == 0
+                && (isRenamed || n.Status?.State != NodeStatus.Types.State.Down)
+            );
         return owner is null ? "" : owner.Id + (isRenamed ? Renamed : "");
     }
 
-    private static bool HasName(Node node, string name) => string.Equals(node.Description?.Hostname, name, StringComparison.OrdinalIgnoreCase);
+    private static bool HasName(Node node, string name) =>
+        string.Equals(node.Description?.Hostname, name, StringComparison.OrdinalIgnoreCase);
 
-    private static string GetLabel(NodeDescription? description) => description?.Engine?.Labels.GetValueOrDefault(NodeHostnames.OwnerLabel) ?? "";
+    private static string GetLabel(NodeDescription? description) =>
+        description?.Engine?.Labels.GetValueOrDefault(NodeHostnames.OwnerLabel) ?? "";
 }

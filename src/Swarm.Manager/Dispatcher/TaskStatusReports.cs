@@ -132,13 +132,18 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the status of task {update.TaskId} has {size} bytes. The maximum is {MaxStatusBytes}");
+                    $"the status of task {update.TaskId} has {size} bytes. The maximum is {MaxStatusBytes}"
+                );
             }
 
             writes.Add(new StatusWrite(nodeId, update.TaskId, update.Status, request, size + task.CalculateSize()));
         }
 
-        if (writes.Count > 0 && _waiting.Count > 0 && (_waiting.Count + writes.Count > options.MaxStatusQueue || _waitingBytes > MaxWaitingBytes))
+        if (
+            writes.Count > 0
+            && _waiting.Count > 0
+            && (_waiting.Count + writes.Count > options.MaxStatusQueue || _waitingBytes > MaxWaitingBytes)
+        )
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "too many task statuses are waiting. Report again in a moment");
         }
@@ -171,8 +176,10 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
     {
         var batch = new List<StatusWrite>();
         int bytes = 0;
-        while (_waiting.TryPeek(out StatusWrite? next)
-            && (batch.Count == 0 || (batch.Count < options.MaxWriteItems && bytes + next.Size <= DispatcherOptions.MaxWriteBytes)))
+        while (
+            _waiting.TryPeek(out StatusWrite? next)
+            && (batch.Count == 0 || (batch.Count < options.MaxWriteItems && bytes + next.Size <= DispatcherOptions.MaxWriteBytes))
+        )
         {
             batch.Add(_waiting.Dequeue());
             bytes += next.Size;

@@ -23,11 +23,18 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
     /// <summary>Gets or sets what is called, on any thread, after a gateway has connected or disconnected.</summary>
     public Action? Changed { get; set; }
 
-    public override async Task Follow(FollowHostsRequest request, IServerStreamWriter<HostChanges> responseStream, ServerCallContext context)
+    public override async Task Follow(
+        FollowHostsRequest request,
+        IServerStreamWriter<HostChanges> responseStream,
+        ServerCallContext context
+    )
     {
         ICallerIdentity caller = context.GetCaller();
         RequireGateway(writer.Committed, caller);
-        using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, [ObjectKind.Resource, ObjectKind.Secret, ObjectKind.Node]);
+        using FeedReader feed = writer.Feed.Subscribe(
+            ChangeFeed.DefaultCapacity,
+            [ObjectKind.Resource, ObjectKind.Secret, ObjectKind.Node]
+        );
         Dictionary<string, GatewayHost> sent = new(StringComparer.Ordinal);
         string? thumbprint = null;
         Count(1);
@@ -59,8 +66,16 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
         {
             Secret? account = state.GetByName<Secret>(HostSecrets.Account);
             string current = account is null ? "" : AcmeClient.GetThumbprint(account.Spec.Data.ToStringUtf8());
-            Dictionary<string, GatewayHost> hosts = state.ResourcesByKind(HostRecords.Kind).Select(HostRecords.Read).OfType<HostStatus>()
-                .Select(s => new GatewayHost { Host = s.Host, Source = s.Source, Pem = state.Get<Secret>(s.SecretId)?.Spec?.Data ?? ByteString.Empty })
+            Dictionary<string, GatewayHost> hosts = state
+                .ResourcesByKind(HostRecords.Kind)
+                .Select(HostRecords.Read)
+                .OfType<HostStatus>()
+                .Select(s => new GatewayHost
+                {
+                    Host = s.Host,
+                    Source = s.Source,
+                    Pem = state.Get<Secret>(s.SecretId)?.Spec?.Data ?? ByteString.Empty,
+                })
                 .ToDictionary(static h => h.Host, StringComparer.Ordinal);
             var message = new HostChanges { Removed = { sent.Keys.Where(h => !hosts.ContainsKey(h)) } };
             int bytes = 0;
@@ -95,7 +110,8 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
                 "this worker may not run a gateway, because gateways receive private keys. To allow it, run on a manager: "
-                    + $"swarmctl node update {caller.NodeId} --label-add {GatewayLabels.NodeLabel}=true");
+                    + $"swarmctl node update {caller.NodeId} --label-add {GatewayLabels.NodeLabel}=true"
+            );
         }
     }
 

@@ -21,7 +21,8 @@ internal sealed class HostKeeper(
     GatewayService gateways,
     Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> order,
     Mailbox mailbox,
-    ILogger logger) : IReactor, IAsyncDisposable
+    ILogger logger
+) : IReactor, IAsyncDisposable
 {
     // Timers do not notice a change of the clock.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
@@ -46,7 +47,8 @@ internal sealed class HostKeeper(
 
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
     {
-        static IEnumerable<KeyValuePair<string, string>> Labels(IStoreObject? o) => LabelReader.GetLabels((o as Service)?.Spec?.Annotations);
+        static IEnumerable<KeyValuePair<string, string>> Labels(IStoreObject? o) =>
+            LabelReader.GetLabels((o as Service)?.Spec?.Annotations);
 
         if (changes.Any(c => c.Subject is Service ? !Labels(c.Old).SequenceEqual(Labels(c.New)) : _hasHosts))
         {
@@ -82,10 +84,19 @@ internal sealed class HostKeeper(
         }
 
         ManagedKinds.EnsureExists(tx, HostRecords.Kind, "The state of each host name. The managers write these resources.");
-        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = HostRecords.Kind, Payload = Any.Pack(status) });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = HostRecords.Kind,
+                Payload = Any.Pack(status),
+            }
+        );
     }
 
-    private static HostStatus? Find(IStoreReader state, string host) => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)));
+    private static HostStatus? Find(IStoreReader state, string host) =>
+        HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)));
 
     private void Request()
     {
@@ -160,7 +171,9 @@ internal sealed class HostKeeper(
         }
 
         // Timers round down to milliseconds.
-        return !_hasHosts ? null : wait > TimeSpan.Zero && wait < MaxWait ? wait + TimeSpan.FromMilliseconds(1) : MaxWait;
+        return !_hasHosts ? null
+            : wait > TimeSpan.Zero && wait < MaxWait ? wait + TimeSpan.FromMilliseconds(1)
+            : MaxWait;
     }
 
     private async Task OrderAsync(AcmeSettings settings, string accountKey, string host, FailedOrder? before)
@@ -187,7 +200,8 @@ internal sealed class HostKeeper(
         (string host, string authority, FailedOrder? before, AcmeResult result) = outcome;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
         HostValidity? validity = HostSecrets.ReadPem(result.Pem, host);
-        string error = result.Error.Length > 0 ? result.Error
+        string error =
+            result.Error.Length > 0 ? result.Error
             : validity is not { } valid ? "the authority has sent a certificate that does not belong to the request"
             : valid.RenewAt <= now || valid.Start - AcmeClient.MaxClockSkew >= now
                 ? $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers"
@@ -198,7 +212,10 @@ internal sealed class HostKeeper(
         await WriteAsync(tx =>
         {
             // A certificate with wrong times is better than none, but must not replace a valid certificate.
-            if (validity is not null && (failure is null || HostSecrets.Read(tx.GetByName<Secret>(HostSecrets.Prefix + host), host)?.Contains(now) != true))
+            if (
+                validity is not null
+                && (failure is null || HostSecrets.Read(tx.GetByName<Secret>(HostSecrets.Prefix + host), host)?.Contains(now) != true)
+            )
             {
                 HostSecrets.Put(tx, HostSecrets.Prefix + host, result.Pem, authority);
             }
@@ -215,7 +232,12 @@ internal sealed class HostKeeper(
         }
         else
         {
-            HostLog.CertificateNotIssued(logger, host, error, failure.RetryAt.ToDateTimeOffset().ToString("u", CultureInfo.InvariantCulture));
+            HostLog.CertificateNotIssued(
+                logger,
+                host,
+                error,
+                failure.RetryAt.ToDateTimeOffset().ToString("u", CultureInfo.InvariantCulture)
+            );
         }
     }
 
@@ -228,6 +250,10 @@ internal static partial class HostLog
     [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "{Host} has a new certificate. It is valid until {End}")]
     public static partial void CertificateIssued(ILogger logger, string host, string end);
 
-    [LoggerMessage(EventId = 296, Level = LogLevel.Warning, Message = "{Host} has no new certificate: {Reason}. The next attempt is at {Next}")]
+    [LoggerMessage(
+        EventId = 296,
+        Level = LogLevel.Warning,
+        Message = "{Host} has no new certificate: {Reason}. The next attempt is at {Next}"
+    )]
     public static partial void CertificateNotIssued(ILogger logger, string host, string reason, string next);
 }

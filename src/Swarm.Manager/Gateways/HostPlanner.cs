@@ -17,20 +17,39 @@ namespace Swarm.Manager;
 internal sealed class HostPlanner
 {
     /// <summary>The problem of a host name that needs a certificate while no gateway is connected.</summary>
-    public const string NoGateway = "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
+    public const string NoGateway =
+        "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
 
     private const int MaxHourlyAttempts = 50;
 
     // Let's Encrypt allows five failed challenges for a name in one hour. The first delay is short, because a gateway may only have died.
     private static readonly TimeSpan[] RetryDelays =
-        [TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(15), TimeSpan.FromHours(1)];
+    [
+        TimeSpan.FromSeconds(5),
+        TimeSpan.FromMinutes(1),
+        TimeSpan.FromMinutes(5),
+        TimeSpan.FromMinutes(15),
+        TimeSpan.FromHours(1),
+    ];
 
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromDays(8);
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
 
     private static readonly string[] PrivateDomains =
-        [".example", ".example.com", ".example.net", ".example.org", ".test", ".invalid", ".localhost", ".local", ".internal", ".lan", ".arpa"];
+    [
+        ".example",
+        ".example.com",
+        ".example.net",
+        ".example.org",
+        ".test",
+        ".invalid",
+        ".localhost",
+        ".local",
+        ".internal",
+        ".lan",
+        ".arpa",
+    ];
 
     // Stored secrets are immutable, so the same object has the same content.
     private Dictionary<string, (Secret Secret, HostValidity? Validity)> _known = new(StringComparer.Ordinal);
@@ -45,10 +64,17 @@ internal sealed class HostPlanner
     {
         uint count = (before?.Count ?? 0) + 1;
         TimeSpan delay = count > MaxHourlyAttempts ? TimeSpan.FromDays(1) : RetryDelays[Math.Min(count, RetryDelays.Length) - 1];
-        delay = result.RetryAfter > MaxRetryDelay ? MaxRetryDelay : result.RetryAfter > delay ? result.RetryAfter : delay;
+        delay =
+            result.RetryAfter > MaxRetryDelay ? MaxRetryDelay
+            : result.RetryAfter > delay ? result.RetryAfter
+            : delay;
         return new FailedOrder
         {
-            Authority = authority, Reason = result.Error, Count = count, FailedAt = now.ToTimestamp(), RetryAt = (now + delay).ToTimestamp(),
+            Authority = authority,
+            Reason = result.Error,
+            Count = count,
+            FailedAt = now.ToTimestamp(),
+            RetryAt = (now + delay).ToTimestamp(),
         };
     }
 
@@ -61,11 +87,14 @@ internal sealed class HostPlanner
             return null;
         }
 
-        return (next, plan.Select(static s => s.Failure)
-            .Where(f => f is not null && f.Reason.StartsWith(AcmeClient.LimitReached, StringComparison.Ordinal) && IsPlausible(f, now))
-            .Select(static f => new[] { f.RetryAt.ToDateTimeOffset(), f.FailedAt.ToDateTimeOffset() + MaxPause }.Min())
-            .Append(next.NextAttemptAt.ToDateTimeOffset())
-            .Max());
+        return (
+            next,
+            plan.Select(static s => s.Failure)
+                .Where(f => f is not null && f.Reason.StartsWith(AcmeClient.LimitReached, StringComparison.Ordinal) && IsPlausible(f, now))
+                .Select(static f => new[] { f.RetryAt.ToDateTimeOffset(), f.FailedAt.ToDateTimeOffset() + MaxPause }.Min())
+                .Append(next.NextAttemptAt.ToDateTimeOffset())
+                .Max()
+        );
     }
 
     /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
@@ -75,15 +104,21 @@ internal sealed class HostPlanner
         (_known, _used) = (_used, new(StringComparer.Ordinal));
         string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
         var plan = new List<HostStatus>();
-        foreach (IGrouping<string, PublishedService> services in LabelReader.ReadAll(state.All<Service>())
-            .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
-            .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
-            .OrderBy(static g => g.Key, StringComparer.Ordinal))
+        foreach (
+            IGrouping<string, PublishedService> services in LabelReader
+                .ReadAll(state.All<Service>())
+                .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
+                .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
+                .OrderBy(static g => g.Key, StringComparer.Ordinal)
+        )
         {
             var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
             HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
             string? own = services.Select(static s => s.Certificate).FirstOrDefault(static c => c is not null);
-            status.Source = own is null ? Source.Automatic : own == GatewayLabels.NoCertificate ? Source.None : Source.Own;
+            status.Source =
+                own is null ? Source.Automatic
+                : own == GatewayLabels.NoCertificate ? Source.None
+                : Source.Own;
             plan.Add(status);
             if (status.Source == Source.None)
             {
@@ -103,15 +138,20 @@ internal sealed class HostPlanner
             }
             else if (now < valid.Start)
             {
-                status.Problem = $"the certificate is valid only from {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
+                status.Problem =
+                    $"the certificate is valid only from {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
             }
             else if (valid.End - ExpiryWarning < now && valid.RenewAt < now)
             {
                 status.Problem = $"the certificate is valid only until {valid.End:u}: replace it with 'swarmctl secret update {own} FILE'";
             }
 
-            if (validity?.Contains(now) != true && stored is { SecretId.Length: > 0 } && state.Get<Secret>(stored.SecretId) is { } served
-                && (validity is null || Read(served, status.Host)?.Contains(now) == true))
+            if (
+                validity?.Contains(now) != true
+                && stored is { SecretId.Length: > 0 }
+                && state.Get<Secret>(stored.SecretId) is { } served
+                && (validity is null || Read(served, status.Host)?.Contains(now) == true)
+            )
             {
                 Use(status, served);
             }
@@ -127,11 +167,24 @@ internal sealed class HostPlanner
     public List<Secret> FindUnused(IStoreReader state, IEnumerable<HostStatus> plan, DateTimeOffset now)
     {
         HashSet<string> used = [.. plan.Select(static s => s.SecretId)];
-        return [.. state.ByNamePrefix<Secret>(HostSecrets.Prefix).Where(s =>
-            s.Internal && !used.Contains(s.Id) && !(Read(s, s.Spec.Annotations.Name[HostSecrets.Prefix.Length..])?.End > now))];
+        return
+        [
+            .. state
+                .ByNamePrefix<Secret>(HostSecrets.Prefix)
+                .Where(s =>
+                    s.Internal && !used.Contains(s.Id) && !(Read(s, s.Spec.Annotations.Name[HostSecrets.Prefix.Length..])?.End > now)
+                ),
+        ];
     }
 
-    private static void PlanOrder(HostStatus status, HostStatus? stored, HostValidity? validity, string authority, DateTimeOffset now, bool hasGateway)
+    private static void PlanOrder(
+        HostStatus status,
+        HostStatus? stored,
+        HostValidity? validity,
+        string authority,
+        DateTimeOffset now,
+        bool hasGateway
+    )
     {
         // If the certificate is from the future, the clock is wrong and the renewal would be late. The request reports this.
         if (validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
@@ -145,7 +198,8 @@ internal sealed class HostPlanner
         status.Problem = obstacle ?? status.Failure?.Reason ?? "";
         if (obstacle is null)
         {
-            status.NextAttemptAt = status.Failure is { } failure && IsPlausible(failure, now) ? failure.RetryAt
+            status.NextAttemptAt =
+                status.Failure is { } failure && IsPlausible(failure, now) ? failure.RetryAt
                 : stored?.NextAttemptAt.ToTime() <= now ? stored!.NextAttemptAt
                 : now.ToTimestamp();
         }
@@ -156,10 +210,14 @@ internal sealed class HostPlanner
 
     private static string? FindObstacle(string host, string authority)
     {
-        const string Advice = $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
-        bool isPrivate = !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
-        return host.StartsWith('*') || IPAddress.TryParse(host, out _) ? $"the cluster requests no certificates for names with * or for addresses. {Advice}"
-            : isPrivate && authority == AcmeSettings.LetsEncrypt ? $"Let's Encrypt issues no certificates for private names and for examples. {Advice}"
+        const string Advice =
+            $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
+        bool isPrivate =
+            !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
+        return host.StartsWith('*') || IPAddress.TryParse(host, out _)
+                ? $"the cluster requests no certificates for names with * or for addresses. {Advice}"
+            : isPrivate && authority == AcmeSettings.LetsEncrypt
+                ? $"Let's Encrypt issues no certificates for private names and for examples. {Advice}"
             : null;
     }
 
@@ -173,7 +231,11 @@ internal sealed class HostPlanner
     private HostValidity? Read(Secret secret, string host)
     {
         string key = $"{secret.Id} {host}";
-        return (_used[key] = _known.TryGetValue(key, out var known) && ReferenceEquals(known.Secret, secret)
-            ? known : (secret, HostSecrets.Read(secret, host))).Validity;
+        return (
+            _used[key] =
+                _known.TryGetValue(key, out var known) && ReferenceEquals(known.Secret, secret)
+                    ? known
+                    : (secret, HostSecrets.Read(secret, host))
+        ).Validity;
     }
 }

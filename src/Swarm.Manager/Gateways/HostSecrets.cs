@@ -35,10 +35,13 @@ internal static class HostSecrets
     /// <summary>Finds the latest version of a secret of the user.</summary>
     public static Secret? FindOwn(IStoreReader state, string name) =>
         DataVersions.FindLatest(state, new Secret { Spec = new SecretSpec { Annotations = new Annotations { Name = name } } })
-            is Secret { Id.Length: > 0 } found ? found : null;
+            is Secret { Id.Length: > 0 } found
+            ? found
+            : null;
 
     /// <summary>Reads the validity of a certificate. Null if the secret does not contain a certificate for the host name, with its key.</summary>
-    public static HostValidity? Read(Secret? secret, string host) => secret?.Spec?.Data is { } data ? ReadPem(data.ToStringUtf8(), host) : null;
+    public static HostValidity? Read(Secret? secret, string host) =>
+        secret?.Spec?.Data is { } data ? ReadPem(data.ToStringUtf8(), host) : null;
 
     /// <inheritdoc cref="Read"/>
     public static HostValidity? ReadPem(string pem, string host)
@@ -47,7 +50,8 @@ internal static class HostSecrets
         {
             using var certificate = X509Certificate2.CreateFromPem(pem, pem);
             return certificate.MatchesHostname(host.Replace("*", "any-name", StringComparison.Ordinal))
-                ? new HostValidity(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime()) : null;
+                ? new HostValidity(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime())
+                : null;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -56,10 +60,11 @@ internal static class HostSecrets
     }
 
     /// <summary>Says why a secret of the user cannot be used, and what to do.</summary>
-    public static string DescribeUnusable(Secret? secret, string name, string host) => secret is null
-        ? $"there is no secret {name}: create it, or remove the label {GatewayLabels.Certificate}"
-        : $"secret {secret.Spec.Annotations.Name} has no certificate for {host} with its key: "
-            + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM";
+    public static string DescribeUnusable(Secret? secret, string name, string host) =>
+        secret is null
+            ? $"there is no secret {name}: create it, or remove the label {GatewayLabels.Certificate}"
+            : $"secret {secret.Spec.Annotations.Name} has no certificate for {host} with its key: "
+                + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM";
 
     /// <summary>Gets the address of the authority that issued the certificate in a secret.</summary>
     public static string? GetAuthority(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);
@@ -69,7 +74,8 @@ internal static class HostSecrets
     {
         var spec = new SecretSpec
         {
-            Annotations = new Annotations { Name = name, Labels = { [AcmeSettings.UrlLabel] = authority } }, Data = ByteString.CopyFromUtf8(pem),
+            Annotations = new Annotations { Name = name, Labels = { [AcmeSettings.UrlLabel] = authority } },
+            Data = ByteString.CopyFromUtf8(pem),
         };
         if (tx.GetByName<Secret>(name) is { } stored)
         {
@@ -77,7 +83,14 @@ internal static class HostSecrets
         }
         else
         {
-            tx.Create(new Secret { Id = tx.Ids.NewId(), Spec = spec, Internal = true });
+            tx.Create(
+                new Secret
+                {
+                    Id = tx.Ids.NewId(),
+                    Spec = spec,
+                    Internal = true,
+                }
+            );
         }
     }
 }

@@ -23,7 +23,8 @@ internal static class LeaseObjects
     public static readonly string TooMany = string.Create(
         CultureInfo.InvariantCulture,
         $"the cluster has room for {LeaseRules.MaxLeases} leases, and one node can create half of them. "
-            + $"Remove resources of the kind {Kind} that no program uses");
+            + $"Remove resources of the kind {Kind} that no program uses"
+    );
 
     private const string NamePrefix = Kind + ".";
 
@@ -32,9 +33,11 @@ internal static class LeaseObjects
 
     /// <summary>Reads all leases.</summary>
     /// <returns>The names of the leases, with their last holders.</returns>
-    public static IEnumerable<KeyValuePair<string, Lease>> Read(IStoreReader state) => state.ResourcesByKind(Kind)
-        .Where(static r => r.Annotations?.Name.StartsWith(NamePrefix, StringComparison.OrdinalIgnoreCase) == true)
-        .Select(static r => KeyValuePair.Create(r.Annotations.Name[NamePrefix.Length..], Unpack(r)));
+    public static IEnumerable<KeyValuePair<string, Lease>> Read(IStoreReader state) =>
+        state
+            .ResourcesByKind(Kind)
+            .Where(static r => r.Annotations?.Name.StartsWith(NamePrefix, StringComparison.OrdinalIgnoreCase) == true)
+            .Select(static r => KeyValuePair.Create(r.Annotations.Name[NamePrefix.Length..], Unpack(r)));
 
     /// <summary>Stores a new holder.</summary>
     /// <returns>
@@ -61,28 +64,35 @@ internal static class LeaseObjects
 
         // A node can create a lease only while there is room for as many leases of other nodes. So no node can take all of them.
         var creators = tx.ResourcesByKind(Kind).Select(static r => r.Annotations?.Labels.GetValueOrDefault(CreatorLabel) ?? "").ToList();
-        if (creators.Count >= LeaseRules.MaxLeases
-            || (holder.NodeId.Length > 0 && creators.Count(c => c == holder.NodeId) >= LeaseRules.MaxLeases - creators.Count))
+        if (
+            creators.Count >= LeaseRules.MaxLeases
+            || (holder.NodeId.Length > 0 && creators.Count(c => c == holder.NodeId) >= LeaseRules.MaxLeases - creators.Count)
+        )
         {
             return null;
         }
 
         ManagedKinds.EnsureExists(tx, Kind, "The last holder of each lease. The managers write these resources.");
-        tx.Create(new Resource
-        {
-            Id = tx.Ids.NewId(),
-            Annotations = new Annotations { Name = NamePrefix + name, Labels = { [CreatorLabel] = holder.NodeId } },
-            Kind = Kind,
-            Payload = Any.Pack(lease),
-        });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = NamePrefix + name, Labels = { [CreatorLabel] = holder.NodeId } },
+                Kind = Kind,
+                Payload = Any.Pack(lease),
+            }
+        );
         return lease.Term;
     }
 
     /// <summary>Stores that a lease has no holder. Does nothing if it has another holder.</summary>
     public static void Release(IStoreTransaction tx, string name, LeaseHolder holder)
     {
-        if (tx.GetByName<Resource>(NamePrefix + name) is { } stored && Unpack(stored) is var lease
-            && new LeaseHolder(lease.NodeId, lease.HolderId) == holder)
+        if (
+            tx.GetByName<Resource>(NamePrefix + name) is { } stored
+            && Unpack(stored) is var lease
+            && new LeaseHolder(lease.NodeId, lease.HolderId) == holder
+        )
         {
             tx.Update(stored.WithPayload(Any.Pack(new Lease { Term = lease.Term })));
         }

@@ -95,9 +95,10 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         LeaseTable table = GetTable() ?? throw NotLeader();
         DateTimeOffset received = _clock.Now;
         ulong leadingTerm = _leadingTerm;
-        string[] released = [.. request.Released
-            .Where(lease => table.Release(lease.Name, caller, lease.Term, received))
-            .Select(static lease => lease.Name)];
+        string[] released =
+        [
+            .. request.Released.Where(lease => table.Release(lease.Name, caller, lease.Term, received)).Select(static lease => lease.Name),
+        ];
         var response = new RenewResponse();
         var free = new List<string>();
         foreach (string name in request.Names)
@@ -127,9 +128,14 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
             }
         }
 
-        bool allowsMoves = _writer.Committed.Get<Api.Objects.Node>(caller.NodeId) is not { } node || RebalanceLabels.AllowsAutomaticMoves(node);
+        bool allowsMoves =
+            _writer.Committed.Get<Api.Objects.Node>(caller.NodeId) is not { } node || RebalanceLabels.AllowsAutomaticMoves(node);
         response.Move = table.Spreading.Report(
-            caller, [.. response.Leases.Select(static lease => lease.Name)], allowsMoves ? request.Names.Intersect(request.Movable) : [], received);
+            caller,
+            [.. response.Leases.Select(static lease => lease.Name)],
+            allowsMoves ? request.Names.Intersect(request.Movable) : [],
+            received
+        );
         if (response.Leases.Count > 0)
         {
             // If another manager was elected after the request was received, this manager must not promise anything.
@@ -161,7 +167,13 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
     }
 
     private async Task<RenewResponse> StoreAsync(
-        LeaseTable table, IReadOnlyList<string> released, IReadOnlyList<string> free, LeaseHolder caller, uint durationMs, DateTimeOffset received)
+        LeaseTable table,
+        IReadOnlyList<string> released,
+        IReadOnlyList<string> free,
+        LeaseHolder caller,
+        uint durationMs,
+        DateTimeOffset received
+    )
     {
         try
         {

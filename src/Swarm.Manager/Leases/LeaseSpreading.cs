@@ -61,25 +61,37 @@ internal sealed class LeaseSpreading
 
     // A move ends when its target has the lease, or can no longer take it.
     private Move? GetMove(DateTimeOffset now) =>
-        _move is { } move && now < move.End && Find(move.To, now) is { } to && to.Movable.Contains(move.Name)
-            && !to.Held.Contains(move.Name, StringComparer.OrdinalIgnoreCase)
+        _move is { } move
+        && now < move.End
+        && Find(move.To, now) is { } to
+        && to.Movable.Contains(move.Name)
+        && !to.Held.Contains(move.Name, StringComparer.OrdinalIgnoreCase)
             ? move
             : null;
 
     // With a difference of one, the nodes would only exchange their numbers.
     private Move? FindMove(DateTimeOffset now)
     {
-        Candidate[] nodes = [.. _nodes.Values.Where(n => n.IsPresent(now) && now - n.Since >= MoveDelays.First).OrderBy(static n => n.Held.Count)];
+        Candidate[] nodes =
+        [
+            .. _nodes.Values.Where(n => n.IsPresent(now) && now - n.Since >= MoveDelays.First).OrderBy(static n => n.Held.Count),
+        ];
         return (
             from source in nodes.OrderByDescending(static n => n.Held.Count)
             from target in nodes.TakeWhile(n => n.Held.Count + 2 <= source.Held.Count)
             from name in source.Held
             where source.Movable.Contains(name) && target.Movable.Contains(name) && !_delays.IsWaiting(name, now)
-            select new Move(name, source.Holder, target.Holder, now + MaxMoveTime)).FirstOrDefault();
+            select new Move(name, source.Holder, target.Holder, now + MaxMoveTime)
+        ).FirstOrDefault();
     }
 
     private sealed record Candidate(
-        LeaseHolder Holder, IReadOnlyList<string> Held, HashSet<string> Movable, DateTimeOffset Since, DateTimeOffset LastRequest)
+        LeaseHolder Holder,
+        IReadOnlyList<string> Held,
+        HashSet<string> Movable,
+        DateTimeOffset Since,
+        DateTimeOffset LastRequest
+    )
     {
         public bool IsPresent(DateTimeOffset now) => now - LastRequest <= MaxSilence;
     }

@@ -25,7 +25,11 @@ internal sealed class LeaseTable
         {
             TimeSpan duration = LeaseRules.GetDuration(lease.DurationMs);
             _leases[name] = new Entry(
-                new LeaseHolder(lease.NodeId, lease.HolderId), lease.Term, duration, lease.NodeId.Length > 0 ? now + duration : now);
+                new LeaseHolder(lease.NodeId, lease.HolderId),
+                lease.Term,
+                duration,
+                lease.NodeId.Length > 0 ? now + duration : now
+            );
         }
     }
 

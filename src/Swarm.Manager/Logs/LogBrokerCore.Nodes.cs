@@ -32,7 +32,12 @@ internal sealed partial class LogBrokerCore
         }
 
         var subscription = new LogSubscription(
-            ids.NewId(), stream, selector!, subscriptionOptions ?? new LogSubscriptionOptions(), options.BufferBytes);
+            ids.NewId(),
+            stream,
+            selector!,
+            subscriptionOptions ?? new LogSubscriptionOptions(),
+            options.BufferBytes
+        );
         _subscriptions.Add(subscription.Id, subscription);
         _readers.Add(stream, subscription);
         subscription.Follows = subscription.Options.Follow && !LogCompletion.IsComplete(subscription, _view!);
@@ -58,7 +63,9 @@ internal sealed partial class LogBrokerCore
         {
             _listenerStreams.Remove(before.Stream);
             Outputs.Close(
-                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for subscriptions"));
+                before.Stream,
+                new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for subscriptions")
+            );
         }
 
         var listener = new LogListener(stream, nodeId);
@@ -90,17 +97,23 @@ internal sealed partial class LogBrokerCore
             throw NotLeading;
         }
 
-        if (!_subscriptions.TryGetValue(message.SubscriptionId, out LogSubscription? subscription)
-            || !subscription.Nodes.TryGetValue(nodeId, out LogNode? node))
+        if (
+            !_subscriptions.TryGetValue(message.SubscriptionId, out LogSubscription? subscription)
+            || !subscription.Nodes.TryGetValue(nodeId, out LogNode? node)
+        )
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no subscription {message.SubscriptionId}. The reader may have closed it");
+                $"there is no subscription {message.SubscriptionId}. The reader may have closed it"
+            );
         }
 
         // A node can still have the output of a task that the cluster no longer has.
-        if (message.Messages.Any(line => line.Context?.NodeId != nodeId
-            || (_view.Get<ClusterTask>(line.Context.TaskId) is { } task && task.NodeId != nodeId)))
+        if (
+            message.Messages.Any(line =>
+                line.Context?.NodeId != nodeId || (_view.Get<ClusterTask>(line.Context.TaskId) is { } task && task.NodeId != nodeId)
+            )
+        )
         {
             throw new SwarmException(SwarmErrorCode.PermissionDenied, "a node can publish only log lines of its own tasks");
         }
@@ -158,9 +171,11 @@ internal sealed partial class LogBrokerCore
 
         foreach (string id in published)
         {
-            if (_subscriptions.TryGetValue(id, out LogSubscription? subscription)
+            if (
+                _subscriptions.TryGetValue(id, out LogSubscription? subscription)
                 && subscription.Nodes.TryGetValue(nodeId, out LogNode? node)
-                && node.State == LogNodeState.Publishing)
+                && node.State == LogNodeState.Publishing
+            )
             {
                 ReportMissing(subscription, nodeId, node, "has lost the connection. Log lines may be missing", now);
                 Flush(subscription, now);
@@ -183,7 +198,9 @@ internal sealed partial class LogBrokerCore
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "select at least one service, task or node");
         }
 
-        string? missing = selector.ServiceIds.Where(id => _view.Get<Service>(id) is null).Select(id => "service " + id)
+        string? missing = selector
+            .ServiceIds.Where(id => _view.Get<Service>(id) is null)
+            .Select(id => "service " + id)
             .Concat(selector.NodeIds.Where(id => _view.Get<Node>(id) is null).Select(id => "node " + id))
             .Concat(selector.TaskIds.Where(id => _view.Get<ClusterTask>(id) is null).Select(id => "task " + id))
             .FirstOrDefault();
@@ -196,14 +213,16 @@ internal sealed partial class LogBrokerCore
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the maximum of {_subscriptions.Count} log readers is reached. Close a reader, then try again");
+                $"the maximum of {_subscriptions.Count} log readers is reached. Close a reader, then try again"
+            );
         }
     }
 
     private void AddNodes(LogSubscription subscription, DateTimeOffset now)
     {
         LogSelector selector = subscription.Selector;
-        IEnumerable<ClusterTask> tasks = selector.ServiceIds.SelectMany(_view!.TasksByService)
+        IEnumerable<ClusterTask> tasks = selector
+            .ServiceIds.SelectMany(_view!.TasksByService)
             .Concat(selector.NodeIds.SelectMany(_view.TasksByNode))
             .Concat(selector.TaskIds.Select(_view.Get<ClusterTask>).OfType<ClusterTask>());
         int waiting = 0;
@@ -223,7 +242,10 @@ internal sealed partial class LogBrokerCore
         if (waiting > MaxPendingTaskMessages)
         {
             subscription.AddNotice(
-                new LogContext(), $"{waiting - MaxPendingTaskMessages} more tasks have no log lines yet, because they wait for nodes", now);
+                new LogContext(),
+                $"{waiting - MaxPendingTaskMessages} more tasks have no log lines yet, because they wait for nodes",
+                now
+            );
         }
     }
 
@@ -403,6 +425,11 @@ internal sealed partial class LogBrokerCore
             desired = desired.WithSince(Timestamp.FromDateTimeOffset(last.AddTicks(1))).WithTail(0);
         }
 
-        return new SubscriptionMessage { Id = id, Selector = subscription.Selector, Options = desired };
+        return new SubscriptionMessage
+        {
+            Id = id,
+            Selector = subscription.Selector,
+            Options = desired,
+        };
     }
 }

@@ -151,11 +151,12 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
         }
     }
 
-    private void ResumeAll(LogSubscription subscription) => subscription.Blocked.RemoveWhere(publisher =>
-    {
-        Outputs.Respond(publisher, null);
-        return true;
-    });
+    private void ResumeAll(LogSubscription subscription) =>
+        subscription.Blocked.RemoveWhere(publisher =>
+        {
+            Outputs.Respond(publisher, null);
+            return true;
+        });
 
     private void FlushReaders(DateTimeOffset now)
     {

@@ -37,7 +37,10 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     public void Start() => _reactor.Start();
 
     public override Task ListenSubscriptions(
-        ListenSubscriptionsRequest request, IServerStreamWriter<SubscriptionMessage> responseStream, ServerCallContext context)
+        ListenSubscriptionsRequest request,
+        IServerStreamWriter<SubscriptionMessage> responseStream,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
         return _reactor.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
@@ -68,8 +71,10 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     internal Task SubscribeAsync(
-        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> writer, CancellationToken cancellationToken) =>
-        _reactor.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
+        SubscribeLogsRequest request,
+        IServerStreamWriter<SubscribeLogsMessage> writer,
+        CancellationToken cancellationToken
+    ) => _reactor.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
 
     private async Task PublishAsync(long number, string nodeId, PublishLogsMessage message, CancellationToken cancellationToken)
     {
@@ -86,6 +91,8 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
 internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
 {
     public override Task SubscribeLogs(
-        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> responseStream, ServerCallContext context) =>
-        broker.SubscribeAsync(request, responseStream, context.CancellationToken);
+        SubscribeLogsRequest request,
+        IServerStreamWriter<SubscribeLogsMessage> responseStream,
+        ServerCallContext context
+    ) => broker.SubscribeAsync(request, responseStream, context.CancellationToken);
 }

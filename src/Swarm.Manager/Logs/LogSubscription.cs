@@ -130,13 +130,15 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
             return;
         }
 
-        Add(new LogMessage
-        {
-            Context = context,
-            Timestamp = Timestamp.FromDateTimeOffset(now),
-            Stream = LogStream.Stderr,
-            Data = ByteString.CopyFromUtf8(text + "\n"),
-        });
+        Add(
+            new LogMessage
+            {
+                Context = context,
+                Timestamp = Timestamp.FromDateTimeOffset(now),
+                Stream = LogStream.Stderr,
+                Data = ByteString.CopyFromUtf8(text + "\n"),
+            }
+        );
     }
 
     /// <summary>Drops new lines, because the reader is too slow. Stops dropping when the buffer is half empty.</summary>
@@ -208,7 +210,9 @@ internal static class LogCompletion
         }
 
         LogSelector selector = subscription.Selector;
-        ClusterTask? active = selector.TaskIds.Select(state.Get<ClusterTask>).OfType<ClusterTask>()
+        ClusterTask? active = selector
+            .TaskIds.Select(state.Get<ClusterTask>)
+            .OfType<ClusterTask>()
             .Concat(selector.ServiceIds.SelectMany(state.TasksByService))
             .FirstOrDefault(static task => !HasEnded(task));
         subscription.ActiveTaskId = active?.Id ?? "";

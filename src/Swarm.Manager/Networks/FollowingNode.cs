@@ -74,7 +74,13 @@ internal sealed class FollowingNode(string id, long stream)
     /// <param name="drains">The tasks that will stop.</param>
     /// <param name="maxBytes">The maximum size of the changes in bytes. The message contains at least one change, if there is any.</param>
     /// <param name="now">The current time.</param>
-    public EncodedNetworkChanges TakeMessage(NetworkItemIndex content, IStoreReader view, TaskDrains drains, int maxBytes, DateTimeOffset now)
+    public EncodedNetworkChanges TakeMessage(
+        NetworkItemIndex content,
+        IStoreReader view,
+        TaskDrains drains,
+        int maxBytes,
+        DateTimeOffset now
+    )
     {
         var page = new Page(maxBytes);
         TakeState(content, drains, page);
@@ -102,8 +108,11 @@ internal sealed class FollowingNode(string id, long stream)
             foreach (NetworkItemKey key in content.Find(network, _lastSent))
             {
                 // An item in several networks of this node is sent with the first of them.
-                if (content.Get(key) is { } item && item.Networks.FirstOrDefault(Networks.Contains) == network
-                    && !page.TryAdd(Encode(key, item, drains)))
+                if (
+                    content.Get(key) is { } item
+                    && item.Networks.FirstOrDefault(Networks.Contains) == network
+                    && !page.TryAdd(Encode(key, item, drains))
+                )
                 {
                     return;
                 }
@@ -134,8 +143,8 @@ internal sealed class FollowingNode(string id, long stream)
 
     private ByteString EncodeNetwork(NetworkItemKey key, IStoreReader view)
     {
-        NetworkAttachment? attachment = view.Get<Node>(id)?.Attachments.FirstOrDefault(
-            a => NetworkItems.HasAddresses(a) && a.Network.Id == key.Id);
+        NetworkAttachment? attachment = view.Get<Node>(id)
+            ?.Attachments.FirstOrDefault(a => NetworkItems.HasAddresses(a) && a.Network.Id == key.Id);
         Network? network = view.Get<Network>(key.Id) ?? attachment?.Network;
         if (network is null || (attachment is null && !NetworkItems.IsOffered(network)))
         {

@@ -88,12 +88,13 @@ internal sealed class NetworkItem
         return change.ToByteString();
     }
 
-    private static RepeatedField<NetworkAddresses> AddressesOf(NetworkChange change) => change.ItemCase switch
-    {
-        ItemKind.Host => change.Host.Balancers,
-        ItemKind.Task => change.Task.Networks,
-        _ => change.Service.VirtualAddresses,
-    };
+    private static RepeatedField<NetworkAddresses> AddressesOf(NetworkChange change) =>
+        change.ItemCase switch
+        {
+            ItemKind.Host => change.Host.Balancers,
+            ItemKind.Task => change.Task.Networks,
+            _ => change.Service.VirtualAddresses,
+        };
 
     private NetworkChange Select(IReadOnlySet<string> networks)
     {

@@ -18,8 +18,12 @@ internal static class NetworkItems
     /// </returns>
     public static NetworkItem? Create(Node? node)
     {
-        if (node is null || DockerWorkers.IsDockerEngine(node)
-            || DataPath.GetAddress(node) is not { Length: > 0 } address || !node.Attachments.Any(HasAddresses))
+        if (
+            node is null
+            || DockerWorkers.IsDockerEngine(node)
+            || DataPath.GetAddress(node) is not { Length: > 0 } address
+            || !node.Attachments.Any(HasAddresses)
+        )
         {
             return null;
         }
@@ -40,21 +44,31 @@ internal static class NetworkItems
 
         string? stack = null;
         spec.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out stack);
-        var item = new NetworkService { Id = service.Id, Name = spec.Annotations?.Name ?? "", Stack = stack ?? "" };
+        var item = new NetworkService
+        {
+            Id = service.Id,
+            Name = spec.Annotations?.Name ?? "",
+            Stack = stack ?? "",
+        };
         IReadOnlyList<NetworkAttachmentConfig> requested = GetRequestedNetworks(spec);
-        item.VirtualAddresses.AddRange(spec.Endpoint?.Mode == EndpointSpec.Types.ResolutionMode.Dnsrr
-            ? requested.Select(static n => n.Target).Distinct(StringComparer.Ordinal).Select(id => ToAddresses(id, [], requested))
-            : (service.Endpoint?.VirtualIps ?? []).Where(static v => v.Addr.Length > 0)
-                .Select(v => ToAddresses(v.NetworkId, [v.Addr], requested)));
+        item.VirtualAddresses.AddRange(
+            spec.Endpoint?.Mode == EndpointSpec.Types.ResolutionMode.Dnsrr
+                ? requested.Select(static n => n.Target).Distinct(StringComparer.Ordinal).Select(id => ToAddresses(id, [], requested))
+                : (service.Endpoint?.VirtualIps ?? [])
+                    .Where(static v => v.Addr.Length > 0)
+                    .Select(v => ToAddresses(v.NetworkId, [v.Addr], requested))
+        );
         if (item.VirtualAddresses.Count == 0)
         {
             return null;
         }
 
         item.ScalesToZero = ScalingSettings.Find(spec) is { Min: 0 };
-        item.Ports.AddRange((service.Endpoint?.Ports ?? [])
-            .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress && p.PublishedPort != 0)
-            .Select(port => ToPublishedPort(port, PublishOptions.Get(spec.Annotations, port))));
+        item.Ports.AddRange(
+            (service.Endpoint?.Ports ?? [])
+                .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress && p.PublishedPort != 0)
+                .Select(port => ToPublishedPort(port, PublishOptions.Get(spec.Annotations, port)))
+        );
         return new NetworkItem(new NetworkChange { Service = item });
     }
 
@@ -65,8 +79,13 @@ internal static class NetworkItems
     /// <returns>The item. Null if the task has no addresses, no node yet, runs on a Docker Engine, or if its work has ended.</returns>
     public static NetworkItem? Create(ClusterTask? task, Node? node, bool isStopping = false)
     {
-        if (task is null || node is null || task.ObservedState() is < TaskState.Assigned or > TaskState.Running
-            || !task.Networks.Any(HasAddresses) || DockerWorkers.IsDockerEngine(node))
+        if (
+            task is null
+            || node is null
+            || task.ObservedState() is < TaskState.Assigned or > TaskState.Running
+            || !task.Networks.Any(HasAddresses)
+            || DockerWorkers.IsDockerEngine(node)
+        )
         {
             return null;
         }
@@ -82,7 +101,11 @@ internal static class NetworkItems
             Hostname = GetHostname(task, node),
         };
         item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
-        if (ClientAddresses.IsInIngress(task) && ClientAddresses.WhyTranslated(node).Length == 0 && ClientAddresses.WhyTranslated(task).Length == 0)
+        if (
+            ClientAddresses.IsInIngress(task)
+            && ClientAddresses.WhyTranslated(node).Length == 0
+            && ClientAddresses.WhyTranslated(task).Length == 0
+        )
         {
             item.AcceptsClientAddresses = true;
             item.OtherRanges.AddRange(ClientAddresses.GetOtherRanges(task).Select(static r => r.ToString()));
@@ -101,9 +124,15 @@ internal static class NetworkItems
     {
         bool isDrained = node.Spec?.Availability == NodeSpec.Types.Availability.Drain && task.ServiceId.Length > 0;
         bool mayRun = task.ObservedState() == TaskState.Running && task.DesiredState < TaskState.Remove;
-        return node.Status?.State == NodeStatus.Types.State.Down ? mayRun ? State.Unreachable : State.Starting
-            : task.DesiredState > TaskState.Complete || isStopping || isDrained || node.IsLeaving() ? State.Draining
-            : task.ObservedState() == TaskState.Running ? State.Ready : State.Starting;
+        return node.Status?.State == NodeStatus.Types.State.Down
+            ? mayRun
+                ? State.Unreachable
+                : State.Starting
+            : task.DesiredState > TaskState.Complete || isStopping || isDrained || node.IsLeaving()
+                ? State.Draining
+                : task.ObservedState() == TaskState.Running
+                    ? State.Ready
+                    : State.Starting;
     }
 
     private static string GetHostname(ClusterTask task, Node node)
@@ -140,7 +169,10 @@ internal static class NetworkItems
     }
 
     private static NetworkAddresses ToAddresses(
-        string networkId, IEnumerable<string> virtualAddresses, IReadOnlyList<NetworkAttachmentConfig> requested)
+        string networkId,
+        IEnumerable<string> virtualAddresses,
+        IReadOnlyList<NetworkAttachmentConfig> requested
+    )
     {
         var addresses = new NetworkAddresses { NetworkId = networkId };
         addresses.Addresses.AddRange(virtualAddresses);
@@ -148,11 +180,12 @@ internal static class NetworkItems
         return addresses;
     }
 
-    private static PublishedServicePort ToPublishedPort(PortConfig port, PublishOptions options) => new()
-    {
-        Port = port,
-        IsLocal = options.IsLocal,
-        IsTranslated = !options.KeepsAddress,
-        HostAddress = options.HostAddress?.ToString() ?? "",
-    };
+    private static PublishedServicePort ToPublishedPort(PortConfig port, PublishOptions options) =>
+        new()
+        {
+            Port = port,
+            IsLocal = options.IsLocal,
+            IsTranslated = !options.KeepsAddress,
+            HostAddress = options.HostAddress?.ToString() ?? "",
+        };
 }

@@ -15,7 +15,9 @@ namespace Swarm.Manager;
 /// <param name="content">All items. The owner changes them before it calls this class.</param>
 internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIndex content)
 {
-    private static readonly Comparer<FollowingNode> ById = Comparer<FollowingNode>.Create(static (a, b) => string.CompareOrdinal(a.Id, b.Id));
+    private static readonly Comparer<FollowingNode> ById = Comparer<FollowingNode>.Create(
+        static (a, b) => string.CompareOrdinal(a.Id, b.Id)
+    );
 
     // Connected nodes, and nodes that must still connect.
     private readonly SortedDictionary<string, FollowingNode> _nodes = new(StringComparer.Ordinal);
@@ -178,15 +180,16 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     }
 
     /// <summary>Sends the marked changes, or sets timers to send them later.</summary>
-    public void Flush(IStoreReader view, DateTimeOffset now) => _markedNodes.RemoveWhere(nodeId =>
-    {
-        if (_nodes.TryGetValue(nodeId, out FollowingNode? node))
+    public void Flush(IStoreReader view, DateTimeOffset now) =>
+        _markedNodes.RemoveWhere(nodeId =>
         {
-            Flush(node, view, now);
-        }
+            if (_nodes.TryGetValue(nodeId, out FollowingNode? node))
+            {
+                Flush(node, view, now);
+            }
 
-        return true;
-    });
+            return true;
+        });
 
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(IStoreReader view, DateTimeOffset now)
@@ -219,7 +222,8 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     private IEnumerable<FollowingNode> GetNodesFrom(string network, FollowingNode? first) =>
         !_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes) ? Enumerable.Empty<FollowingNode>()
         : first is null ? nodes
-        : ById.Compare(first, nodes.Max) > 0 ? Enumerable.Empty<FollowingNode>() : nodes.GetViewBetween(first, nodes.Max);
+        : ById.Compare(first, nodes.Max) > 0 ? Enumerable.Empty<FollowingNode>()
+        : nodes.GetViewBetween(first, nodes.Max);
 
     private void Mark(FollowingNode node, NetworkItemKey key)
     {
@@ -241,8 +245,13 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         if (node.MarkedCount > options.MaxPendingItems && node.Number > 0)
         {
             // The node connects again. The first state needs no marks.
-            Outputs.Close(node.Stream, new SwarmException(
-                SwarmErrorCode.ResourceExhausted, "the node applies changes of its networks too slowly. It must read them again."));
+            Outputs.Close(
+                node.Stream,
+                new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    "the node applies changes of its networks too slowly. It must read them again."
+                )
+            );
             OnStreamClosed(node.Stream, now);
             return;
         }
@@ -279,8 +288,10 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     private void CheckDrain(NetworkItemKey key, NetworkItem task, FollowingNode? first = null)
     {
         // Nodes often respond in the order of their ids. So the search continues at the node that has just responded.
-        string? Find(FollowingNode? start) => task.Networks
-            .Select(network => GetNodesFrom(network, start).FirstOrDefault(node => !node.HasApplied(key))?.Id).Min(StringComparer.Ordinal);
+        string? Find(FollowingNode? start) =>
+            task
+                .Networks.Select(network => GetNodesFrom(network, start).FirstOrDefault(node => !node.HasApplied(key))?.Id)
+                .Min(StringComparer.Ordinal);
 
         string? waitsFor = (first is null ? null : Find(first)) ?? Find(null);
         _drains.Set(key.Id, waitsFor ?? "");

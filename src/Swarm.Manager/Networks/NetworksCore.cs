@@ -138,7 +138,10 @@ internal sealed class NetworksCore : IReactorCore
         }
 
         var stopping = new SortedSet<string>(taskIds.Where(id => view.Get<ClusterTask>(id)?.NodeId == nodeId), StringComparer.Ordinal);
-        var changed = new SortedSet<string>(view.TasksByNode(nodeId).Select(static t => t.Id).Where(_stopping.Contains), StringComparer.Ordinal);
+        var changed = new SortedSet<string>(
+            view.TasksByNode(nodeId).Select(static t => t.Id).Where(_stopping.Contains),
+            StringComparer.Ordinal
+        );
         changed.SymmetricExceptWith(stopping);
         foreach (string id in changed)
         {

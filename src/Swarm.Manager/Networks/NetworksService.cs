@@ -32,7 +32,12 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     /// <param name="logger">Receives errors. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public NetworksService(
-        StoreWriter writer, DispatcherService dispatcher, NetworkStreamOptions options, Mailbox mailbox, ILogger? logger = null)
+        StoreWriter writer,
+        DispatcherService dispatcher,
+        NetworkStreamOptions options,
+        Mailbox mailbox,
+        ILogger? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -47,13 +52,15 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    public ServerServiceDefinition Bind() =>
-        ServerServiceDefinition.CreateBuilder().AddMethod(NetworkMethods.Follow, FollowAsync).Build();
+    public ServerServiceDefinition Bind() => ServerServiceDefinition.CreateBuilder().AddMethod(NetworkMethods.Follow, FollowAsync).Build();
 
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     private async Task FollowAsync(
-        IAsyncStreamReader<FollowNetworksRequest> requests, IServerStreamWriter<EncodedNetworkChanges> responses, ServerCallContext context)
+        IAsyncStreamReader<FollowNetworksRequest> requests,
+        IServerStreamWriter<EncodedNetworkChanges> responses,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
         if (!await requests.MoveNext(context.CancellationToken))
@@ -75,9 +82,15 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
             {
                 _core.Open(stream, nodeId, now);
                 _core.SetStopping(nodeId, first.StoppingTasks, now);
-                _ = _reactor.ReadAsync(stream, requests, (request, time) => OnRequest(stream, nodeId, request, time), context.CancellationToken);
+                _ = _reactor.ReadAsync(
+                    stream,
+                    requests,
+                    (request, time) => OnRequest(stream, nodeId, request, time),
+                    context.CancellationToken
+                );
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     private void OnRequest(long stream, string nodeId, FollowNetworksRequest request, DateTimeOffset now)
@@ -110,17 +123,20 @@ internal static class NetworkMethods
         Api.Ext.Networks.Descriptor.FullName,
         "Follow",
         Marshal(FollowNetworksRequest.Parser),
-        Marshal(EncodedNetworkChanges.Parser));
+        Marshal(EncodedNetworkChanges.Parser)
+    );
 
     private static Marshaller<T> Marshal<T>(MessageParser<T> parser)
-        where T : IMessage<T> => new(
+        where T : IMessage<T> =>
+        new(
             static (message, context) =>
             {
                 context.SetPayloadLength(message.CalculateSize());
                 message.WriteTo(context.GetBufferWriter());
                 context.Complete();
             },
-            context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
+            context => parser.ParseFrom(context.PayloadAsReadOnlySequence())
+        );
 }
 
 /// <summary>Numbers about the streams on which a manager sends nodes the content of their networks. Only the leader has streams.</summary>

@@ -27,7 +27,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(
             request.CalculateSize() <= MaxRequestBytes,
             SwarmErrorCode.InvalidArgument,
-            $"the request has {request.CalculateSize()} bytes, but the maximum is {MaxRequestBytes}");
+            $"the request has {request.CalculateSize()} bytes, but the maximum is {MaxRequestBytes}"
+        );
         string nodeId = context.GetCaller().NodeId;
         return writer.SubmitAsync<AttachNetworkResponse>(
             "AttachNetwork",
@@ -36,7 +37,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
                 string id = Attach(tx, request, nodeId);
                 return _ => new AttachNetworkResponse { AttachmentId = id };
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     public override Task<DetachNetworkResponse> DetachNetwork(DetachNetworkRequest request, ServerCallContext context)
@@ -53,11 +55,13 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
                 Require(
                     task!.NodeId == nodeId,
                     SwarmErrorCode.PermissionDenied,
-                    $"attachment {request.AttachmentId} doesn't belong to this node");
+                    $"attachment {request.AttachmentId} doesn't belong to this node"
+                );
                 tx.Remove<ClusterTask>(task.Id);
                 return static _ => new DetachNetworkResponse();
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     private static void Require(bool holds, SwarmErrorCode code, string message)
@@ -87,7 +91,12 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
                 Attachment = new NetworkAttachmentSpec { ContainerId = request.ContainerId },
                 Networks = { request.Config.WithTarget(network.Id) },
             },
-            Status = new ClusterTaskStatus { State = TaskState.New, Timestamp = tx.Now, Message = "created" },
+            Status = new ClusterTaskStatus
+            {
+                State = TaskState.New,
+                Timestamp = tx.Now,
+                Message = "created",
+            },
             DesiredState = TaskState.Running,
         };
         tx.Create(task);
@@ -104,7 +113,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             Require(
                 subnets.Count == 0 || subnets.Any(s => s.Contains(address!)),
                 SwarmErrorCode.InvalidArgument,
-                $"address {text} is not in a subnet of network {network.Spec?.Annotations?.Name}: {string.Join(", ", subnets)}");
+                $"address {text} is not in a subnet of network {network.Spec?.Annotations?.Name}: {string.Join(", ", subnets)}"
+            );
         }
     }
 
@@ -112,7 +122,11 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     // In a cluster with one node, there are no others.
     private static void RequireShare(IStoreTransaction tx, Network network, string nodeId)
     {
-        int bits = network.GetSubnets().Select(static s => (s.BaseAddress.GetAddressBytes().Length * 8) - s.PrefixLength).DefaultIfEmpty(32).Min();
+        int bits = network
+            .GetSubnets()
+            .Select(static s => (s.BaseAddress.GetAddressBytes().Length * 8) - s.PrefixLength)
+            .DefaultIfEmpty(32)
+            .Min();
         if (bits > 20)
         {
             return;
@@ -126,7 +140,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             own < free || !tx.All<Node>().Skip(1).Any(),
             SwarmErrorCode.ResourceExhausted,
             $"node {nodeId} has {own} containers in network {network.Spec?.Annotations?.Name}, and only {free} addresses are free for all nodes. "
-                + "Remove containers, or create a network with a larger subnet");
+                + "Remove containers, or create a network with a larger subnet"
+        );
     }
 
     private static bool IsIn(ClusterTask task, string networkId) =>
@@ -151,6 +166,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(
             free > 0,
             SwarmErrorCode.ResourceExhausted,
-            $"node {nodeId} has {maxAttachments} containers in networks of the cluster, which is the maximum. Remove containers first");
+            $"node {nodeId} has {maxAttachments} containers in networks of the cluster, which is the maximum. Remove containers first"
+        );
     }
 }

@@ -47,10 +47,14 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         foreach (ExecCall exec in _execs.Values)
         {
             // The client can repeat the call on the next leader only if the program was certainly not started.
-            Outputs.Add(new ExecFailure(
-                exec.Id,
-                exec.IsForImages ? new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)
-                    : exec.State == ExecState.Pending ? NotLeading : new SwarmException(SwarmErrorCode.Aborted, StoppedText)));
+            Outputs.Add(
+                new ExecFailure(
+                    exec.Id,
+                    exec.IsForImages ? new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)
+                        : exec.State == ExecState.Pending ? NotLeading
+                        : new SwarmException(SwarmErrorCode.Aborted, StoppedText)
+                )
+            );
         }
 
         foreach (long stream in _nodeStreams.Keys.Concat(_usageReaders.Keys).Order())
@@ -73,7 +77,11 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         _view = _view is null ? null : view;
         foreach (StoreChange change in changes)
         {
-            if (change is { Old: Node before, New: Node after } && before.Role != after.Role && _nodes.TryGetValue(after.Id, out RequestedNode? node))
+            if (
+                change is { Old: Node before, New: Node after }
+                && before.Role != after.Role
+                && _nodes.TryGetValue(after.Id, out RequestedNode? node)
+            )
             {
                 Flush(node);
             }
@@ -92,11 +100,14 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         if (_nodes.Remove(nodeId, out RequestedNode? before))
         {
             _nodeStreams.Remove(before.Stream);
-            Outputs.Close(
-                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
+            Outputs.Close(before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
         }
 
-        var node = new RequestedNode(stream, nodeId) { IsUsageChanged = _usageReaders.Count > 0, Scaled = hasScaledServices ? null : new() };
+        var node = new RequestedNode(stream, nodeId)
+        {
+            IsUsageChanged = _usageReaders.Count > 0,
+            Scaled = hasScaledServices ? null : new(),
+        };
         _nodes.Add(nodeId, node);
         _nodeStreams.Add(stream, node);
         foreach (ExecCall exec in _execs.Values.Where(e => e.NodeId == nodeId && e.State == ExecState.Pending))
@@ -140,13 +151,17 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         if (ExecCount >= options.MaxExecs)
         {
             throw new SwarmException(
-                SwarmErrorCode.ResourceExhausted, $"clients already run {ExecCount} programs in tasks, which is the maximum. End one first");
+                SwarmErrorCode.ResourceExhausted,
+                $"clients already run {ExecCount} programs in tasks, which is the maximum. End one first"
+            );
         }
 
         if (!_nodes.ContainsKey(task.NodeId) && view.Get<Node>(task.NodeId)?.Status?.State != NodeStatus.Types.State.Ready)
         {
             throw new SwarmException(
-                SwarmErrorCode.Unavailable, $"node {ExecRules.GetNodeName(view, task.NodeId)} of the task is not connected. Try again later");
+                SwarmErrorCode.Unavailable,
+                $"node {ExecRules.GetNodeName(view, task.NodeId)} of the task is not connected. Try again later"
+            );
         }
 
         return Start(new ExecCall(ids.NewId(), task.NodeId), now);
@@ -237,12 +252,19 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         string name = ExecRules.GetNodeName(_view!, exec.NodeId);
         _execs.Remove(exec.Id);
         bool isUnsupported = exec.State == ExecState.Pending && !_nodes.ContainsKey(exec.NodeId);
-        Outputs.Add(new ExecFailure(exec.Id, exec.IsForImages ? CreateImagesError(isUnsupported) : isUnsupported
-            ? new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
-                + "software. On this node itself, use 'docker exec'")
-            : new SwarmException(SwarmErrorCode.Unavailable, $"node {name} of the task does not respond. Try again later")));
+        Outputs.Add(
+            new ExecFailure(
+                exec.Id,
+                exec.IsForImages ? CreateImagesError(isUnsupported)
+                    : isUnsupported
+                        ? new SwarmException(
+                            SwarmErrorCode.FailedPrecondition,
+                            $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
+                                + "software. On this node itself, use 'docker exec'"
+                        )
+                    : new SwarmException(SwarmErrorCode.Unavailable, $"node {name} of the task does not respond. Try again later")
+            )
+        );
     }
 
     // A node receives one message at a time.
@@ -259,10 +281,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
             else if (node.IsUsageChanged)
             {
                 node.IsUsageChanged = false;
-                var measure = new MeasureUsage
-                {
-                    Interval = _usageReaders.Count > 0 ? Duration.FromTimeSpan(options.UsageInterval) : null,
-                };
+                var measure = new MeasureUsage { Interval = _usageReaders.Count > 0 ? Duration.FromTimeSpan(options.UsageInterval) : null };
                 Send(node, new NodeRequest { MeasureUsage = measure });
             }
             else if (!node.PendingExecs.TryDequeue(out string? execId))

@@ -28,8 +28,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     /// <param name="ids">Creates the ids of requests.</param>
     /// <param name="logger">Receives an event for each program that a client starts. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
-    public NodeRequestsService(
-        StoreWriter writer, NodeRequestOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
+    public NodeRequestsService(StoreWriter writer, NodeRequestOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -42,14 +41,24 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     public void Start() => _reactor.Start();
 
     public override Task Follow(
-        FollowNodeRequestsRequest request, IServerStreamWriter<NodeRequest> responseStream, ServerCallContext context)
+        FollowNodeRequestsRequest request,
+        IServerStreamWriter<NodeRequest> responseStream,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now, request.HasScaledServices), context.CancellationToken);
+        return _reactor.ServeAsync(
+            responseStream,
+            (stream, now) => _core.Follow(stream, nodeId, now, request.HasScaledServices),
+            context.CancellationToken
+        );
     }
 
     public override Task ServeExec(
-        IAsyncStreamReader<ServeExecRequest> requestStream, IServerStreamWriter<ExecRequest> responseStream, ServerCallContext context)
+        IAsyncStreamReader<ServeExecRequest> requestStream,
+        IServerStreamWriter<ExecRequest> responseStream,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
         return _reactor.Mailbox.RunAsync(async () =>
@@ -68,11 +77,13 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     public override async Task<ReportUsageResponse> ReportUsage(ReportUsageRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return await _reactor.Mailbox.InvokeAsync(() => _reactor.Step(now =>
-        {
-            _core.ReportUsage(nodeId, request.Tasks, now);
-            return new ReportUsageResponse();
-        }));
+        return await _reactor.Mailbox.InvokeAsync(() =>
+            _reactor.Step(now =>
+            {
+                _core.ReportUsage(nodeId, request.Tasks, now);
+                return new ReportUsageResponse();
+            })
+        );
     }
 
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
@@ -80,7 +91,10 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     internal void SetScaledServices(ScaledServices? list) => _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetScaledServices(list)));
 
     internal Task ExecAsync(
-        IAsyncStreamReader<ExecRequest> requests, IServerStreamWriter<ExecResponse> responses, ServerCallContext context)
+        IAsyncStreamReader<ExecRequest> requests,
+        IServerStreamWriter<ExecResponse> responses,
+        ServerCallContext context
+    )
     {
         ICallerIdentity caller = context.GetCaller();
         return _reactor.Mailbox.RunAsync(async () =>
@@ -117,8 +131,12 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     }
 
     // The arguments can contain passwords, so only the program is logged.
-    [LoggerMessage(EventId = 245, EventName = "ExecStarted", Level = LogLevel.Information,
-        Message = "{Caller} starts {Program} in task {TaskId}")]
+    [LoggerMessage(
+        EventId = 245,
+        EventName = "ExecStarted",
+        Level = LogLevel.Information,
+        Message = "{Caller} starts {Program} in task {TaskId}"
+    )]
     private static partial void LogExec(ILogger logger, string caller, string program, string taskId);
 }
 
@@ -127,8 +145,10 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
 internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
 {
     public override Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context) =>
-        requests.ExecAsync(requestStream, responseStream, context);
+        IAsyncStreamReader<ExecRequest> requestStream,
+        IServerStreamWriter<ExecResponse> responseStream,
+        ServerCallContext context
+    ) => requests.ExecAsync(requestStream, responseStream, context);
 }
 
 /// <summary>The gRPC service that loads, lists and removes the images of nodes. Thread-safe.</summary>
@@ -136,14 +156,19 @@ internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
 internal sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
 {
     public override Task Load(
-        IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
-        requests.LoadImagesAsync(requestStream, responseStream, context);
+        IAsyncStreamReader<LoadImagesRequest> requestStream,
+        IServerStreamWriter<NodeImagesResult> responseStream,
+        ServerCallContext context
+    ) => requests.LoadImagesAsync(requestStream, responseStream, context);
 
     public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
         requests.ListImagesAsync(request, responseStream, context.CancellationToken);
 
-    public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
-        requests.RemoveImageAsync(request, responseStream, context);
+    public override Task Remove(
+        RemoveImageRequest request,
+        IServerStreamWriter<NodeImagesResult> responseStream,
+        ServerCallContext context
+    ) => requests.RemoveImageAsync(request, responseStream, context);
 }
 
 /// <summary>The gRPC service that returns how much processor time and memory tasks use. Thread-safe.</summary>

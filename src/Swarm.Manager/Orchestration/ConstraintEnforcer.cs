@@ -96,7 +96,9 @@ internal sealed class ConstraintEnforcer : IController
     }
 
     private static bool IsWaiting(ClusterTask task) =>
-        task.Slot != 0 && UsesNode(task) && task.ObservedState() < TaskState.Starting
+        task.Slot != 0
+        && UsesNode(task)
+        && task.ObservedState() < TaskState.Starting
         && task.Status.Err.StartsWith(NodeProblems.WaitingPrefix, StringComparison.Ordinal);
 
     // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
@@ -105,10 +107,14 @@ internal sealed class ConstraintEnforcer : IController
         from.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true
         && task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
         && head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 }
-        && !head.TasksBySlot(task.ServiceId, task.Slot).Any(t =>
-            t.IsRejectedByManager() && t.Status.Err == CannotStart && Equals(t.SpecVersion, task.SpecVersion))
-        && head.All<Node>().Any(node =>
-            NodeRules.AcceptsTasks(node) && node.Description.GetProblem().Length == 0 && NodeFit.Matches(service?.Spec?.Task ?? task.Spec, node));
+        && !head.TasksBySlot(task.ServiceId, task.Slot)
+            .Any(t => t.IsRejectedByManager() && t.Status.Err == CannotStart && Equals(t.SpecVersion, task.SpecVersion))
+        && head.All<Node>()
+            .Any(node =>
+                NodeRules.AcceptsTasks(node)
+                && node.Description.GetProblem().Length == 0
+                && NodeFit.Matches(service?.Spec?.Task ?? task.Spec, node)
+            );
 
     // Each node has processors and memory. Zero means that the node could not read them.
     private static Node WithEnoughUnknownResources(Node node)
@@ -118,23 +124,38 @@ internal sealed class ConstraintEnforcer : IController
             return node;
         }
 
-        return node.WithDescription(node.Description.WithResources(resources
-            .WithNanoCpus(resources.NanoCpus > 0 ? resources.NanoCpus : long.MaxValue)
-            .WithMemoryBytes(resources.MemoryBytes > 0 ? resources.MemoryBytes : long.MaxValue)));
+        return node.WithDescription(
+            node.Description.WithResources(
+                resources
+                    .WithNanoCpus(resources.NanoCpus > 0 ? resources.NanoCpus : long.MaxValue)
+                    .WithMemoryBytes(resources.MemoryBytes > 0 ? resources.MemoryBytes : long.MaxValue)
+            )
+        );
     }
 
     // An update replaces the old tasks step by step, and pauses if the new tasks fail. Until then, the old tasks must continue to run.
     private static bool WaitsForUpdate(ClusterTask task, Service? service, Node node) =>
         service is not null
         && !Equals(task.SpecVersion, service.SpecVersion)
-        && (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service)
-            ? NodeFit.Allows(task.Spec, node) : NodeFit.WaitsForProgram(task, service.Spec?.Task, node));
+        && (
+            UpdateRules.IsActive(service) || UpdateRules.IsPaused(service)
+                ? NodeFit.Allows(task.Spec, node)
+                : NodeFit.WaitsForProgram(task, service.Spec?.Task, node)
+        );
 
     private static bool UsesNode(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
 
-    private static void Reject(IStoreTransaction tx, ClusterTask task, string reason) => tx.Update(task.WithStatus(new ClusterTaskStatus
-    {
-        State = TaskState.Rejected, Message = Message, Err = reason, Timestamp = tx.Now,
-    }));
+    private static void Reject(IStoreTransaction tx, ClusterTask task, string reason) =>
+        tx.Update(
+            task.WithStatus(
+                new ClusterTaskStatus
+                {
+                    State = TaskState.Rejected,
+                    Message = Message,
+                    Err = reason,
+                    Timestamp = tx.Now,
+                }
+            )
+        );
 }

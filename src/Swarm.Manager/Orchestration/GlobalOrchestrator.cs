@@ -42,16 +42,21 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (node.MustBeEmpty() || (!NodeFit.Allows(service.Spec?.Task, node)
-            && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))))
+        if (
+            node.MustBeEmpty()
+            || (
+                !NodeFit.Allows(service.Spec?.Task, node)
+                && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))
+            )
+        )
         {
             return End(slot.Runnable, TaskState.Shutdown);
         }
 
         bool open = fits && NodeRules.AcceptsTasks(node);
         SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, now, Options);
-        bool free = step.Info.State == SlotState.Empty
-            || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
+        bool free =
+            step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
         if (!free || !open)
         {
             return step;

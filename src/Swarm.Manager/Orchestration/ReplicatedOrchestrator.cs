@@ -49,10 +49,16 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
     // An update pauses because its new tasks fail. More of them would not help a service that scales up, so it gets tasks with the old spec.
     // They need the same networks and ports, because the service has addresses only for its current spec.
     private static ClusterTask? FindWorkingTask(Service service, IStoreReader head) =>
-        !UpdateRules.IsPaused(service) || ScaledReplicas.FindRange(service.Spec) is null ? null : head.TasksByService(service.Id).FirstOrDefault(task =>
-            task.DesiredState == TaskState.Running && task.ObservedState() == TaskState.Running
-            && TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
-            && task.Spec.Networks.Equals(service.Spec.Task.Networks) && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new()));
+        !UpdateRules.IsPaused(service) || ScaledReplicas.FindRange(service.Spec) is null
+            ? null
+            : head.TasksByService(service.Id)
+                .FirstOrDefault(task =>
+                    task.DesiredState == TaskState.Running
+                    && task.ObservedState() == TaskState.Running
+                    && TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
+                    && task.Spec.Networks.Equals(service.Spec.Task.Networks)
+                    && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new())
+                );
 
     private static IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
     {

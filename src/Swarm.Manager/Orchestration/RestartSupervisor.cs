@@ -14,14 +14,15 @@ namespace Swarm.Orchestration;
 internal static class RestartSupervisor
 {
     /// <summary>Whether the work of a task ended without a request to stop.</summary>
-    public static bool EndedByItself(ClusterTask task) => task.ObservedState() switch
-    {
-        // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
-        TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
-        TaskState.Failed => !NodeReturn.HasContinued(task),
-        TaskState.Rejected => !task.IsRejectedByManager(),
-        _ => false,
-    };
+    public static bool EndedByItself(ClusterTask task) =>
+        task.ObservedState() switch
+        {
+            // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
+            TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
+            TaskState.Failed => !NodeReturn.HasContinued(task),
+            TaskState.Rejected => !task.IsRejectedByManager(),
+            _ => false,
+        };
 
     /// <summary>
     /// Whether the restart policy of a task requires a replacement. A task that must leave its node counts as failed, but not as a restart
@@ -36,8 +37,11 @@ internal static class RestartSupervisor
             return false;
         }
 
-        if (condition == RestartPolicy.Types.RestartCondition.OnFailure
-            && task.ObservedState() == TaskState.Complete && EndedByItself(task))
+        if (
+            condition == RestartPolicy.Types.RestartCondition.OnFailure
+            && task.ObservedState() == TaskState.Complete
+            && EndedByItself(task)
+        )
         {
             return false;
         }
@@ -47,7 +51,12 @@ internal static class RestartSupervisor
 
     /// <summary>Gets the time when a waiting replacement may start. If this time is in the future, check again then.</summary>
     public static DateTimeOffset GetStartTime(
-        ClusterTask waiting, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+        ClusterTask waiting,
+        SlotTasks slot,
+        IStoreReader head,
+        DateTimeOffset now,
+        OrchestrationOptions options
+    )
     {
         ClusterTask? before = NewestExcept(waiting, slot);
         bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
@@ -66,7 +75,9 @@ internal static class RestartSupervisor
         }
 
         // Tasks that must stop have a desired state from COMPLETE on.
-        return MayAnyRun(slot, TaskState.Complete, head) ? PullBeforeStop.GetStopRequest(slot, made).After(options.OldTaskStopTimeout) : due;
+        return MayAnyRun(slot, TaskState.Complete, head)
+            ? PullBeforeStop.GetStopRequest(slot, made).After(options.OldTaskStopTimeout)
+            : due;
     }
 
     /// <summary>
@@ -74,7 +85,7 @@ internal static class RestartSupervisor
     /// </summary>
     public static TaskState GetInitialState(SlotTasks slot, RestartPolicy? policy, bool updated, IStoreReader head) =>
         StartDelay(slot.Newest, (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay), updated, head) > TimeSpan.Zero
-            || MayAnyRun(slot, TaskState.New, head)
+        || MayAnyRun(slot, TaskState.New, head)
             ? TaskState.Ready
             : slot.Goal;
 
@@ -99,7 +110,9 @@ internal static class RestartSupervisor
     {
         // No delay if the task left a drained or stopping node, if its machine was off or its host program has ended, or if it was replaced
         // because of a new spec. These are not failures.
-        bool leaves = before is { NodeId.Length: > 0 } && !EndedByItself(before)
+        bool leaves =
+            before is { NodeId.Length: > 0 }
+            && !EndedByItself(before)
             && head.Get<Node>(before.NodeId) is { } node
             && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
         return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
@@ -149,8 +162,12 @@ internal static class RestartSupervisor
         ulong attempts = 0;
         foreach (ClusterTask earlier in slot.All.Reverse())
         {
-            if (earlier.Id == task.Id || !EndedByItself(earlier) || !Equals(earlier.SpecVersion, task.SpecVersion)
-                || SlotTasks.ByAge(earlier, task) > 0)
+            if (
+                earlier.Id == task.Id
+                || !EndedByItself(earlier)
+                || !Equals(earlier.SpecVersion, task.SpecVersion)
+                || SlotTasks.ByAge(earlier, task) > 0
+            )
             {
                 continue;
             }

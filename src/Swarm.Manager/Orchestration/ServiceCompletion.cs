@@ -41,15 +41,19 @@ internal static class ServiceCompletion
             return JobRuns.StartsOnChange(service.Spec) && HasRunEnded(service, state);
         }
 
-        var finished = tasks.GroupBy(SlotKey.Of)
+        var finished = tasks
+            .GroupBy(SlotKey.Of)
             .Where(slot => IsFinished(service, new SlotTasks(slot), state))
             .Select(static slot => slot.Key)
             .ToHashSet();
         return service.Spec?.ModeCase switch
         {
             ServiceSpec.ModeOneofCase.Replicated => (ulong)finished.Count >= service.Spec.Replicated.Replicas,
-            ServiceSpec.ModeOneofCase.Global => !state.All<Node>().Any(node =>
-                NodeRules.AcceptsTasks(node) && NodeFit.Matches(service.Spec.Task, node) && !finished.Contains(new SlotKey(0, node.Id))),
+            ServiceSpec.ModeOneofCase.Global => !state
+                .All<Node>()
+                .Any(node =>
+                    NodeRules.AcceptsTasks(node) && NodeFit.Matches(service.Spec.Task, node) && !finished.Contains(new SlotKey(0, node.Id))
+                ),
             _ => false,
         };
     }

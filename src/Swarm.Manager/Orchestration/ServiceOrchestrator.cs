@@ -249,7 +249,8 @@ internal abstract class ServiceOrchestrator : IController
     private bool HoldsUpdate(ServiceEntry entry, IStoreReader head)
     {
         // This runs for each step of an update, and the second condition can read all slots.
-        bool isHeld = StartGate.HoldsUpdate(entry.Service, head)
+        bool isHeld =
+            StartGate.HoldsUpdate(entry.Service, head)
             && entry.Update.Dirty.Any(key => entry.SlotsInUse.TryGetValue(key, out SlotInfo info) && info.IsRunning);
         if (isHeld)
         {

@@ -81,8 +81,12 @@ internal static class StartGate
         // The work of some services ends. Such a service has started if a task has completed, and is not restarted.
         HashSet<SlotKey> completed =
         [
-            .. tasks.Where(t => t.ObservedState() == TaskState.Complete && (mustComplete || UpdateSupervisor.CompletedAsExpected(t))
-                    && !TaskFreshness.IsDirty(t, service, state.Get<Node>(t.NodeId)))
+            .. tasks
+                .Where(t =>
+                    t.ObservedState() == TaskState.Complete
+                    && (mustComplete || UpdateSupervisor.CompletedAsExpected(t))
+                    && !TaskFreshness.IsDirty(t, service, state.Get<Node>(t.NodeId))
+                )
                 .Select(t => SlotKey.Of(t, service)),
         ];
         return mustComplete

@@ -34,7 +34,14 @@ internal static class TaskFactory
     /// <param name="now">The creation time.</param>
     /// <returns>A task in the state NEW.</returns>
     public static ClusterTask Create(
-        string id, Service service, Cluster? cluster, ulong slot, string nodeId, TaskState desired, Timestamp now)
+        string id,
+        Service service,
+        Cluster? cluster,
+        ulong slot,
+        string nodeId,
+        TaskState desired,
+        Timestamp now
+    )
     {
         ArgumentNullException.ThrowIfNull(service);
         ClusterTask task = Empty.ShallowCopy();
@@ -47,7 +54,12 @@ internal static class TaskFactory
         task.JobIteration = service.IsJob() ? service.JobStatus?.JobIteration ?? new ObjectVersion() : null;
         task.NodeId = nodeId;
         task.DesiredState = desired;
-        task.Status = new ClusterTaskStatus { State = TaskState.New, Message = CreatedMessage, Timestamp = now };
+        task.Status = new ClusterTaskStatus
+        {
+            State = TaskState.New,
+            Message = CreatedMessage,
+            Timestamp = now,
+        };
         task.Endpoint = service.Spec?.Endpoint is { } endpoint ? EmptyEndpoint.WithSpec(endpoint) : EmptyEndpoint;
         task.LogDriver = service.Spec?.Task?.LogDriver ?? cluster?.Spec?.TaskDefaults?.LogDriver;
         return task;

@@ -35,7 +35,14 @@ internal static class TransactionExtensions
     /// </param>
     /// <param name="model">A task whose spec the new task gets instead. Null for the current spec.</param>
     public static void CreateTask(
-        this IStoreTransaction tx, string serviceId, SlotKey key, TaskState desired, int restarts = 0, bool canWait = true, ClusterTask? model = null)
+        this IStoreTransaction tx,
+        string serviceId,
+        SlotKey key,
+        TaskState desired,
+        int restarts = 0,
+        bool canWait = true,
+        ClusterTask? model = null
+    )
     {
         if (tx.Get<Service>(serviceId) is not { } service)
         {
@@ -45,7 +52,14 @@ internal static class TransactionExtensions
         Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
         bool waits = canWait && StartGate.FindBlocking(service, tx) is not null;
         ClusterTask task = TaskFactory.Create(
-            tx.Ids.NewId(), service, cluster, key.ToTaskSlot(service), key.NodeId, waits ? TaskState.Ready : desired, tx.Now);
+            tx.Ids.NewId(),
+            service,
+            cluster,
+            key.ToTaskSlot(service),
+            key.NodeId,
+            waits ? TaskState.Ready : desired,
+            tx.Now
+        );
         if (model is not null)
         {
             (task.Spec, task.SpecVersion, task.LogDriver) = (model.Spec, model.SpecVersion, model.LogDriver);

@@ -33,9 +33,7 @@ internal interface IReactorCore
     /// Processes the complete state. Called once, before the other methods. Does nothing by default: a state machine that works only on the
     /// leader reads the state in <see cref="StartLeading"/>.
     /// </summary>
-    void OnReset(IStoreReader view, DateTimeOffset now)
-    {
-    }
+    void OnReset(IStoreReader view, DateTimeOffset now) { }
 
     /// <summary>Processes committed changes.</summary>
     /// <param name="view">The state after the changes.</param>
@@ -50,14 +48,10 @@ internal interface IReactorCore
     void OnTimer(DateTimeOffset now);
 
     /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
-    void OnDrained(long stream, DateTimeOffset now)
-    {
-    }
+    void OnDrained(long stream, DateTimeOffset now) { }
 
     /// <summary>A stream ended.</summary>
-    void OnStreamClosed(long stream, DateTimeOffset now)
-    {
-    }
+    void OnStreamClosed(long stream, DateTimeOffset now) { }
 }
 
 /// <summary>Errors that the state machines of the leader return. Agents compare the texts, so do not change them.</summary>

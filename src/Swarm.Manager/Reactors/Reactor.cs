@@ -60,7 +60,11 @@ internal sealed class Reactor : IAsyncDisposable
         _start = mailbox.Time.GetUtcNow();
         _startStamp = mailbox.Time.GetTimestamp();
         _timer = mailbox.Time.CreateTimer(
-            static state => ((Reactor)state!).OnTimerFired(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((Reactor)state!).OnTimerFired(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>The mailbox that runs all steps.</summary>
@@ -102,7 +106,9 @@ internal sealed class Reactor : IAsyncDisposable
         if (!IsRunning)
         {
             throw new SwarmException(
-                SwarmErrorCode.Unavailable, "this manager is starting or stopping. Try another manager, or try again in a moment");
+                SwarmErrorCode.Unavailable,
+                "this manager is starting or stopping. Try another manager, or try again in a moment"
+            );
         }
 
         _stepping = true;
@@ -138,11 +144,12 @@ internal sealed class Reactor : IAsyncDisposable
 
     /// <summary>Runs one step for a caller who must know whether it ran. Call this method only in the mailbox.</summary>
     /// <exception cref="SwarmException">The reactor is not running.</exception>
-    public void StepOrThrow(Action<DateTimeOffset> input) => Step(now =>
-    {
-        input(now);
-        return true;
-    });
+    public void StepOrThrow(Action<DateTimeOffset> input) =>
+        Step(now =>
+        {
+            input(now);
+            return true;
+        });
 
     /// <summary>Returns a new number for a stream or a call. Call this method only in the mailbox.</summary>
     public long NextNumber() => ++_lastNumber;
@@ -175,7 +182,12 @@ internal sealed class Reactor : IAsyncDisposable
         });
 
     /// <summary>Passes the requests of a stream to the state machine, and closes the stream at their end. Call this method only in the mailbox.</summary>
-    public async Task ReadAsync<T>(long stream, IAsyncStreamReader<T> requests, Action<T, DateTimeOffset> input, CancellationToken cancellationToken)
+    public async Task ReadAsync<T>(
+        long stream,
+        IAsyncStreamReader<T> requests,
+        Action<T, DateTimeOffset> input,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -224,15 +236,16 @@ internal sealed class Reactor : IAsyncDisposable
     }
 
     /// <summary>Ends all calls that wait for a response. Can be called from any thread.</summary>
-    public Task FailCallsAsync(SwarmErrorCode code, string message) => Mailbox.InvokeAsync(() =>
-    {
-        foreach (TaskCompletionSource<object?> call in _calls.Values)
+    public Task FailCallsAsync(SwarmErrorCode code, string message) =>
+        Mailbox.InvokeAsync(() =>
         {
-            call.TrySetException(new SwarmException(code, message));
-        }
+            foreach (TaskCompletionSource<object?> call in _calls.Values)
+            {
+                call.TrySetException(new SwarmException(code, message));
+            }
 
-        return true;
-    });
+            return true;
+        });
 
     /// <summary>Submits a write, then reports the result in the mailbox.</summary>
     public void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended) =>
@@ -359,24 +372,26 @@ internal sealed class Reactor : IAsyncDisposable
         }
     }
 
-    private void OnLeadershipChanged(object? sender, LeadershipChangedEventArgs e) => Mailbox.Post(() => UpdateLeadership(e.LeadingTerm, e.IsLeading));
+    private void OnLeadershipChanged(object? sender, LeadershipChangedEventArgs e) =>
+        Mailbox.Post(() => UpdateLeadership(e.LeadingTerm, e.IsLeading));
 
-    private void UpdateLeadership(ulong term, bool leading) => Step(now =>
-    {
-        if (!leading)
+    private void UpdateLeadership(ulong term, bool leading) =>
+        Step(now =>
         {
-            _term = 0;
-            _leading.Cancel();
-            _core.StopLeading();
-        }
-        else if (_term != term)
-        {
-            _term = term;
-            _leading.Cancel();
-            _leading = new CancellationTokenSource();
-            _core.StartLeading(_known!, now);
-        }
-    });
+            if (!leading)
+            {
+                _term = 0;
+                _leading.Cancel();
+                _core.StopLeading();
+            }
+            else if (_term != term)
+            {
+                _term = term;
+                _leading.Cancel();
+                _leading = new CancellationTokenSource();
+                _core.StartLeading(_known!, now);
+            }
+        });
 
     private void ReadFeed()
     {
@@ -395,11 +410,12 @@ internal sealed class Reactor : IAsyncDisposable
         }
     }
 
-    private void OnTimerFired() => Mailbox.Post(() =>
-    {
-        _timerDue = null;
-        Step(_core.OnTimer);
-    });
+    private void OnTimerFired() =>
+        Mailbox.Post(() =>
+        {
+            _timerDue = null;
+            Step(_core.OnTimer);
+        });
 
     private void SetTimer()
     {

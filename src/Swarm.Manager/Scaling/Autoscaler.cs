@@ -43,7 +43,13 @@ internal sealed class Autoscaler
     /// <param name="isInUse">False if it is certain that the service has no clients.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The number, and the reason with the measured values.</returns>
-    public (int Replicas, string Reason) Decide(ScalingSettings settings, int current, IReadOnlyList<SourceLoad> loads, bool isInUse, DateTimeOffset now)
+    public (int Replicas, string Reason) Decide(
+        ScalingSettings settings,
+        int current,
+        IReadOnlyList<SourceLoad> loads,
+        bool isInUse,
+        DateTimeOffset now
+    )
     {
         (int need, string reason) = GetNeed(current, loads);
 
@@ -67,8 +73,10 @@ internal sealed class Autoscaler
         int stable = need >= current ? need : Math.Min(current, _needs[0].Replicas);
         int replicas = Math.Clamp(Math.Min(stable, limit), settings.Min, settings.Max);
         string needed = need == int.MaxValue ? "more" : need.ToString(CultureInfo.InvariantCulture);
-        string why = replicas == need ? ""
-            : need > replicas ? $". This needs {needed} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited")
+        string why =
+            replicas == need ? ""
+            : need > replicas
+                ? $". This needs {needed} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited")
             : replicas == stable ? $". The highest need in the last {GoDuration.Format(settings.Window)} was {replicas}"
             : $". The range is {settings.Min}..{settings.Max}";
         return (replicas, reason + why);
@@ -112,15 +120,16 @@ internal sealed class Autoscaler
     {
         ScalingTarget target = load.Target;
         string name = target.Metric ?? target.Source;
-        string Format(double value) => target switch
-        {
-            _ when value >= 1e15 => value.ToString("0.###e+0", CultureInfo.InvariantCulture) + (target.IsPercent ? "%" : ""),
-            { IsPercent: true } => string.Create(CultureInfo.InvariantCulture, $"{value:0.#}%"),
-            { Source: ScalingTarget.Memory } => string.Create(CultureInfo.InvariantCulture, $"{value / (1 << 20):0.#} MiB"),
-            _ => value.ToString("0.###", CultureInfo.InvariantCulture),
-        };
+        string Format(double value) =>
+            target switch
+            {
+                _ when value >= 1e15 => value.ToString("0.###e+0", CultureInfo.InvariantCulture) + (target.IsPercent ? "%" : ""),
+                { IsPercent: true } => string.Create(CultureInfo.InvariantCulture, $"{value:0.#}%"),
+                { Source: ScalingTarget.Memory } => string.Create(CultureInfo.InvariantCulture, $"{value / (1 << 20):0.#} MiB"),
+                _ => value.ToString("0.###", CultureInfo.InvariantCulture),
+            };
         return load.IsTotal && (load.IsKnown || load.Sum > 0)
-            ? $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, the target is {Format(target.Value)} for each task"
+                ? $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, the target is {Format(target.Value)} for each task"
             : load.Measured > 0 ? $"{name}: {Format(load.Sum / load.Measured)} for each task, the target is {Format(target.Value)}"
             : $"{name}: no value";
     }

@@ -25,7 +25,9 @@ internal sealed class LoadTable
 
     // The key is the source, and the task or the node.
     private readonly SortedDictionary<string, (LoadValue Value, DateTimeOffset At)> _values = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(
+        StringComparer.Ordinal
+    );
 
     // Each report and each change of a node updates these sets. They are computed again only for another version.
     private SilentNodes? _silent;
@@ -36,7 +38,14 @@ internal sealed class LoadTable
 
     /// <summary>Stores the report of a node. Ignores sources that the service does not use, and everything that this node cannot know.</summary>
     /// <returns>The traffic that was accepted, or null.</returns>
-    public ServiceTraffic? Add(string nodeId, ServiceLoad load, ServiceSpec spec, ScalingSettings settings, IStoreReader state, DateTimeOffset now)
+    public ServiceTraffic? Add(
+        string nodeId,
+        ServiceLoad load,
+        ServiceSpec spec,
+        ScalingSettings settings,
+        IStoreReader state,
+        DateTimeOffset now
+    )
     {
         if (state.Get<Node>(nodeId) is not { } node)
         {
@@ -57,10 +66,14 @@ internal sealed class LoadTable
 
         foreach (LoadValue value in load.Values.Where(v => settings.Targets.Any(t => t.Source == v.Source)))
         {
-            if (value.TaskId.Length == 0 ? CanKnowTotals(node, load.ServiceId, spec, settings, state)
-                : state.Get<ClusterTask>(value.TaskId) is { } task && task.NodeId == nodeId && task.ServiceId == load.ServiceId)
+            if (
+                value.TaskId.Length == 0
+                    ? CanKnowTotals(node, load.ServiceId, spec, settings, state)
+                    : state.Get<ClusterTask>(value.TaskId) is { } task && task.NodeId == nodeId && task.ServiceId == load.ServiceId
+            )
             {
-                string error = value.Error.Length > 0 ? value.Error[..Math.Min(value.Error.Length, MaxErrorLength)].ReplaceLineEndings(" ")
+                string error =
+                    value.Error.Length > 0 ? value.Error[..Math.Min(value.Error.Length, MaxErrorLength)].ReplaceLineEndings(" ")
                     : double.IsFinite(value.Value) && value.Value >= 0 ? ""
                     : FormattableString.Invariant($"its value is {value.Value}, but must be a number from 0");
                 _values[$"{value.Source} {(value.TaskId.Length > 0 ? value.TaskId : nodeId)}"] = (value.WithError(error), now);
@@ -91,7 +104,9 @@ internal sealed class LoadTable
         if (_lostClientsUntil is null)
         {
             _downSince = nodes.Down.ToDictionary(static id => id, id => _downSince.GetValueOrDefault(id, now), StringComparer.Ordinal);
-            IEnumerable<DateTimeOffset> ends = _downSince.Select(d => d.Value + (_nodesWithConnections.Contains(d.Key) ? DownTimeWithConnections : DownTime));
+            IEnumerable<DateTimeOffset> ends = _downSince.Select(d =>
+                d.Value + (_nodesWithConnections.Contains(d.Key) ? DownTimeWithConnections : DownTime)
+            );
             _lostClientsUntil = ends.DefaultIfEmpty().Max();
         }
 
@@ -113,7 +128,9 @@ internal sealed class LoadTable
     /// <param name="nodes">The current states of the nodes.</param>
     /// <param name="version">The version of the targets that the nodes must have applied. Null for any version.</param>
     public SortedSet<string> FindSilent(NodeSets nodes, ulong? version = null) =>
-        version is null ? (_silent = Refresh(_silent, nodes, null)).Ids : (_silentForVersion = Refresh(_silentForVersion, nodes, version)).Ids;
+        version is null
+            ? (_silent = Refresh(_silent, nodes, null)).Ids
+            : (_silentForVersion = Refresh(_silentForVersion, nodes, version)).Ids;
 
     /// <summary>Gets the load for a target.</summary>
     /// <param name="target">The target.</param>
@@ -121,11 +138,25 @@ internal sealed class LoadTable
     /// <param name="running">The running tasks of the service.</param>
     /// <param name="silentNodes">The number of nodes that have not reported their connections.</param>
     /// <returns>The load, and the first error that a node has reported for a missing value.</returns>
-    public (SourceLoad Load, string? Error) Read(ScalingTarget target, ScalingSettings settings, IReadOnlyList<ClusterTask> running, int silentNodes)
+    public (SourceLoad Load, string? Error) Read(
+        ScalingTarget target,
+        ScalingSettings settings,
+        IReadOnlyList<ClusterTask> running,
+        int silentNodes
+    )
     {
         if (target.Source == ScalingTarget.Connections)
         {
-            return (new SourceLoad(target, _traffic.Values.Sum(static t => (double)t.Traffic.OpenConnections), _traffic.Count, silentNodes, true), null);
+            return (
+                new SourceLoad(
+                    target,
+                    _traffic.Values.Sum(static t => (double)t.Traffic.OpenConnections),
+                    _traffic.Count,
+                    silentNodes,
+                    true
+                ),
+                null
+            );
         }
 
         if (target.Metric is not null && !settings.HasPageInTasks)
@@ -133,7 +164,10 @@ internal sealed class LoadTable
             // All nodes read the same queue, so one value is sufficient.
             LoadValue[] all = [.. _values.Values.Select(static v => v.Value).Where(v => v.Source == target.Source && v.TaskId.Length == 0)];
             double[] totals = [.. all.Where(static v => v.Error.Length == 0).Select(static v => v.Value)];
-            return (new SourceLoad(target, totals.DefaultIfEmpty().Max(), totals.Length, 0, true), totals.Length > 0 ? null : all.FirstOrDefault()?.Error);
+            return (
+                new SourceLoad(target, totals.DefaultIfEmpty().Max(), totals.Length, 0, true),
+                totals.Length > 0 ? null : all.FirstOrDefault()?.Error
+            );
         }
 
         (double sum, int measured) = (0, 0);
@@ -177,16 +211,25 @@ internal sealed class LoadTable
     }
 
     // Each node can have published ports or a gateway.
-    private static bool CanHaveClients(Node node, ServiceSpec spec) => NetworkUsers.NeedsIngress(spec.Endpoint) || ScalingSettings.HasGateway(spec)
+    private static bool CanHaveClients(Node node, ServiceSpec spec) =>
+        NetworkUsers.NeedsIngress(spec.Endpoint)
+        || ScalingSettings.HasGateway(spec)
         || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
 
     // Only managers read a URL. Without a page, the value comes from a host program. A worker can claim to run any program. So its claim counts
     // only if the stored spec shows that the service is declared work of a host program.
     private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state) =>
-        node.Role == NodeRole.Manager || (settings.MetricsPage.Length == 0 && spec.Task?.Generic?.Kind == RuntimeNames.InProcess
-            && ((spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
-                    && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true)
-                || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running)));
+        node.Role == NodeRole.Manager
+        || (
+            settings.MetricsPage.Length == 0
+            && spec.Task?.Generic?.Kind == RuntimeNames.InProcess
+            && (
+                (
+                    spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
+                    && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true
+                ) || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running)
+            )
+        );
 
     // Gets the measured amount for a value of 1. During an update, tasks can have different reservations.
     private static double GetUnit(ScalingTarget target, ClusterTask task)
@@ -196,7 +239,10 @@ internal sealed class LoadTable
             : target.Source == ScalingTarget.Cpu ? Choose(resources?.Reservations?.NanoCpus, resources?.Limits?.NanoCpus, 1e9) / 1e9 / 100
             : Choose(resources?.Reservations?.MemoryBytes, resources?.Limits?.MemoryBytes, 0) / 100;
 
-        static double Choose(long? reserved, long? limit, double otherwise) => reserved > 0 ? reserved.Value : limit > 0 ? limit.Value : otherwise;
+        static double Choose(long? reserved, long? limit, double otherwise) =>
+            reserved > 0 ? reserved.Value
+            : limit > 0 ? limit.Value
+            : otherwise;
     }
 
     private sealed class SilentNodes(NodeSets nodes, ulong? version)

@@ -159,7 +159,8 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         else
         {
             // A user has changed the service, or it has left zero.
-            bool opens = !Equals(service.SpecVersion, entry.Service.SpecVersion) || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
+            bool opens =
+                !Equals(service.SpecVersion, entry.Service.SpecVersion) || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
             (entry.Service, entry.Settings) = (service, settings);
             entry.SetClosed(entry.IsClosed && !opens, now);
         }
@@ -176,17 +177,28 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         SetProblem(entry, FindProblem(tasks, loads, silent.Min is { } first ? state.Get<Node>(first) : null), state, now);
 
         // A step down could remove the tasks that work, and keep new tasks that fail.
-        if (entry.Service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
+        if (
+            entry.Service.UpdateStatus?.State
+            is UpdateState.Updating
+                or UpdateState.Paused
+                or UpdateState.RollbackStarted
+                or UpdateState.RollbackPaused
+        )
         {
             entry.Autoscaler.Keep(current, now);
         }
 
         // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.
-        bool isStarting = running.Length == 0 && tasks.Any(static t => RestartBackoff.GetRestarts(t) == 0 && !t.ObservedState().IsTerminal());
+        bool isStarting =
+            running.Length == 0 && tasks.Any(static t => RestartBackoff.GetRestarts(t) == 0 && !t.ObservedState().IsTerminal());
 
         // A service that is still closed has waited too long for a node.
-        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(_nodes, now))
-            || entry.WasUsed || silent.Count > 0 || isStarting || entry.IsClosed;
+        bool isInUse =
+            (settings.Min == 0 && entry.Loads.HasLostClients(_nodes, now))
+            || entry.WasUsed
+            || silent.Count > 0
+            || isStarting
+            || entry.IsClosed;
 
         // Failed tasks never report values. Without clients, they count as idle.
         bool hasFailed = settings.Min == 0 && running.Length == 0 && !isInUse;
@@ -242,7 +254,12 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     {
         entry.IsWriting = true;
         entry.Autoscaler.OnScaled(entry.Replicas, replicas, now);
-        var decision = new ScalingDecision { FromReplicas = (ulong)entry.Replicas, ToReplicas = (ulong)replicas, Reason = reason };
+        var decision = new ScalingDecision
+        {
+            FromReplicas = (ulong)entry.Replicas,
+            ToReplicas = (ulong)replicas,
+            Reason = reason,
+        };
         Outputs.Add(new ScalingWrite(entry.Service, decision, null));
     }
 
@@ -262,7 +279,10 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     {
         if (Array.Find(tasks, static t => PendingReason.Of(t).Length > 0) is { } pending)
         {
-            return new("full", $"the cluster cannot run more tasks: {pending.Status?.Err}. Add a node, or lower the reservations or the maximum");
+            return new(
+                "full",
+                $"the cluster cannot run more tasks: {pending.Status?.Err}. Add a node, or lower the reservations or the maximum"
+            );
         }
 
         foreach ((SourceLoad load, string? error) in loads.Where(static l => l.Load.Target.Source != ScalingTarget.Connections))
@@ -272,14 +292,18 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
                 return new(
                     load.Target.Source,
                     $"cannot read {load.Target.Metric ?? load.Target.Source}: {error?.TrimEnd('.') ?? "no node reports it"}. "
-                        + "The service keeps the tasks that may be needed. Correct the source, or scale on another target");
+                        + "The service keeps the tasks that may be needed. Correct the source, or scale on another target"
+                );
             }
         }
 
-        return silent is null ? ScalingProblem.None : new(
-            "nodes",
-            $"node {silent.Description?.Hostname ?? silent.Id} does not report its connections, so they count as load. "
-                + "Check the log of the node. If it is a Docker Engine or has an older version, upgrade it or scale on another target");
+        return silent is null
+            ? ScalingProblem.None
+            : new(
+                "nodes",
+                $"node {silent.Description?.Hostname ?? silent.Id} does not report its connections, so they count as load. "
+                    + "Check the log of the node. If it is a Docker Engine or has an older version, upgrade it or scale on another target"
+            );
     }
 
     private void Publish(DateTimeOffset now)
@@ -328,18 +352,19 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             }
         }
 
-        public ScaledService Describe() => new()
-        {
-            ServiceId = Service.Id,
-            Name = Service.Spec.Annotations.Name,
-            CountsConnections = Settings.CountsConnections,
-            ScalesToZero = Settings.Min == 0,
-            IsClosed = IsClosed,
-            TargetsVersion = TargetsVersion,
-            MeasuresUsage = Settings.Targets.Any(static t => t.Source is ScalingTarget.Cpu or ScalingTarget.Memory),
-            Metrics = { Settings.Targets.Select(static t => t.Metric).OfType<string>() },
-            MetricsPage = Settings.MetricsPage,
-        };
+        public ScaledService Describe() =>
+            new()
+            {
+                ServiceId = Service.Id,
+                Name = Service.Spec.Annotations.Name,
+                CountsConnections = Settings.CountsConnections,
+                ScalesToZero = Settings.Min == 0,
+                IsClosed = IsClosed,
+                TargetsVersion = TargetsVersion,
+                MeasuresUsage = Settings.Targets.Any(static t => t.Source is ScalingTarget.Cpu or ScalingTarget.Memory),
+                Metrics = { Settings.Targets.Select(static t => t.Metric).OfType<string>() },
+                MetricsPage = Settings.MetricsPage,
+            };
     }
 }
 

@@ -33,11 +33,13 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     public override async Task<ReportLoadResponse> Report(ReportLoadRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return await _reactor.Mailbox.InvokeAsync(() => _reactor.Step(now =>
-        {
-            _core.Report(nodeId, request.Services, now);
-            return new ReportLoadResponse();
-        }));
+        return await _reactor.Mailbox.InvokeAsync(() =>
+            _reactor.Step(now =>
+            {
+                _core.Report(nodeId, request.Services, now);
+                return new ReportLoadResponse();
+            })
+        );
     }
 
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
@@ -52,28 +54,41 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
 
         bool isWritten = false;
         string name = write.Service.Spec.Annotations.Name;
-        _reactor.Post("scaling", tx => isWritten = write.Apply(tx), (error, now) =>
-        {
-            isWritten &= error is null;
-            if (write.Decision is { } decision)
+        _reactor.Post(
+            "scaling",
+            tx => isWritten = write.Apply(tx),
+            (error, now) =>
             {
-                _core.OnWritten(write.Service.Id, isWritten, now);
-                if (isWritten)
+                isWritten &= error is null;
+                if (write.Decision is { } decision)
                 {
-                    LogScaled(_logger, name, decision.FromReplicas, decision.ToReplicas, decision.Reason);
+                    _core.OnWritten(write.Service.Id, isWritten, now);
+                    if (isWritten)
+                    {
+                        LogScaled(_logger, name, decision.FromReplicas, decision.ToReplicas, decision.Reason);
+                    }
+                }
+                else if (isWritten && write.Problem is { Text.Length: > 0 } problem)
+                {
+                    LogProblem(_logger, name, problem.Text);
                 }
             }
-            else if (isWritten && write.Problem is { Text.Length: > 0 } problem)
-            {
-                LogProblem(_logger, name, problem.Text);
-            }
-        });
+        );
     }
 
-    [LoggerMessage(EventId = 260, EventName = "ServiceScaled", Level = LogLevel.Information,
-        Message = "Scaled service {Service} from {From} to {To}: {Reason}")]
+    [LoggerMessage(
+        EventId = 260,
+        EventName = "ServiceScaled",
+        Level = LogLevel.Information,
+        Message = "Scaled service {Service} from {From} to {To}: {Reason}"
+    )]
     private static partial void LogScaled(ILogger logger, string service, ulong from, ulong to, string reason);
 
-    [LoggerMessage(EventId = 261, EventName = "ScalingProblem", Level = LogLevel.Warning, Message = "Service {Service} cannot scale: {Problem}")]
+    [LoggerMessage(
+        EventId = 261,
+        EventName = "ScalingProblem",
+        Level = LogLevel.Warning,
+        Message = "Service {Service} cannot scale: {Problem}"
+    )]
     private static partial void LogProblem(ILogger logger, string service, string problem);
 }

@@ -21,7 +21,10 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
 
     /// <summary>Gets whether only decisions of scaling have changed a service since a version. They must not reject the change of a user.</summary>
     public static bool HasOnlyScaledSince(IStoreReader state, Service service, ulong version) =>
-        ReadStatus(state, service.Id) is var status && IsLastChange(status, service) && version >= status.VersionBefore && version < status.VersionAfter;
+        ReadStatus(state, service.Id) is var status
+        && IsLastChange(status, service)
+        && version >= status.VersionBefore
+        && version < status.VersionAfter;
 
     /// <summary>Writes the change.</summary>
     /// <returns>False if there is nothing to write, for example because a user has changed the service since the decision.</returns>
@@ -33,7 +36,11 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         }
 
         ScalingStatus status = ReadStatus(tx, stored.Id);
-        if (Decision is not null && stored.Spec.Replicated.Replicas == Decision.FromReplicas && ScaledReplicas.FindRange(stored.Spec) is not null)
+        if (
+            Decision is not null
+            && stored.Spec.Replicated.Replicas == Decision.FromReplicas
+            && ScaledReplicas.FindRange(stored.Spec) is not null
+        )
         {
             status.VersionBefore = IsLastChange(status, stored) ? status.VersionBefore : stored.Meta.Version.Index;
             (status.VersionAfter, status.SpecVersion) = (tx.EntryIndex, stored.SpecVersion?.Index ?? 0);
@@ -47,7 +54,11 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         }
         else if (Problem is not null && Problem.Kind != status.ProblemKind)
         {
-            (status.ProblemKind, status.Problem, status.ProblemSince) = (Problem.Kind, Problem.Text, Problem.Kind.Length > 0 ? tx.Now : null);
+            (status.ProblemKind, status.Problem, status.ProblemSince) = (
+                Problem.Kind,
+                Problem.Text,
+                Problem.Kind.Length > 0 ? tx.Now : null
+            );
         }
         else
         {
@@ -62,7 +73,15 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         }
 
         ManagedKinds.EnsureExists(tx, ScalingRecords.Kind, "Decisions of automatic scaling. The managers write these resources.");
-        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = ScalingRecords.Kind, Payload = Any.Pack(status) });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = ScalingRecords.Kind,
+                Payload = Any.Pack(status),
+            }
+        );
         return true;
     }
 

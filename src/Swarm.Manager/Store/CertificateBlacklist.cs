@@ -53,9 +53,11 @@ internal static class CertificateBlacklist
             last = notAfter.Value;
         }
 
-        if (cluster.BlacklistedCertificates.TryGetValue(EarlierValidityKey, out BlacklistedCertificate? earlier)
+        if (
+            cluster.BlacklistedCertificates.TryGetValue(EarlierValidityKey, out BlacklistedCertificate? earlier)
             && earlier.Expiry.ToTime() is { } end
-            && end > last)
+            && end > last
+        )
         {
             last = end;
         }
@@ -77,9 +79,7 @@ internal static class CertificateBlacklist
         ArgumentNullException.ThrowIfNull(spec);
         TimeSpan before = GetValidity(cluster.Spec);
         Cluster changed = cluster.WithSpec(spec);
-        return GetValidity(spec) < before
-            ? With(changed, EarlierValidityKey, Timestamp.FromDateTimeOffset(now.After(before)))
-            : changed;
+        return GetValidity(spec) < before ? With(changed, EarlierValidityKey, Timestamp.FromDateTimeOffset(now.After(before))) : changed;
     }
 
     // The certificate authority increases shorter periods to the minimum.
@@ -92,8 +92,7 @@ internal static class CertificateBlacklist
     private static Cluster With(Cluster cluster, string id, Timestamp? expiry)
     {
         var entries = new SortedDictionary<string, BlacklistedCertificate>(cluster.BlacklistedCertificates, StringComparer.Ordinal);
-        if (!entries.TryGetValue(id, out BlacklistedCertificate? known)
-            || (known.Expiry.ToTime() is { } end && !(expiry.ToTime() <= end)))
+        if (!entries.TryGetValue(id, out BlacklistedCertificate? known) || (known.Expiry.ToTime() is { } end && !(expiry.ToTime() <= end)))
         {
             entries[id] = new BlacklistedCertificate { Expiry = expiry };
         }

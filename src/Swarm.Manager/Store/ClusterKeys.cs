@@ -27,7 +27,9 @@ internal static class ClusterKeys
     /// <exception cref="Core.SwarmException"><see cref="Core.SwarmErrorCode.InvalidArgument"/>: the length of the stored key is not 32
     /// bytes.</exception>
     public static UnlockKey? Find(Cluster cluster) =>
-        IsLocked(cluster) && cluster.UnlockKeys.FirstOrDefault(IsUnlockKey) is { Key.IsEmpty: false } key ? UnlockKey.FromBytes(key.Key.Span) : null;
+        IsLocked(cluster) && cluster.UnlockKeys.FirstOrDefault(IsUnlockKey) is { Key.IsEmpty: false } key
+            ? UnlockKey.FromBytes(key.Key.Span)
+            : null;
 
     /// <summary>Converts an unlock key to the form in the cluster object.</summary>
     public static EncryptionKey ToMessage(UnlockKey key)

@@ -18,12 +18,14 @@ internal static class ManagedKinds
     {
         if (tx.GetByName<Extension>(kind) is null)
         {
-            tx.Create(new Extension
-            {
-                Id = tx.Ids.NewId(),
-                Annotations = new Annotations { Name = kind },
-                Description = description,
-            });
+            tx.Create(
+                new Extension
+                {
+                    Id = tx.Ids.NewId(),
+                    Annotations = new Annotations { Name = kind },
+                    Description = description,
+                }
+            );
         }
     }
 

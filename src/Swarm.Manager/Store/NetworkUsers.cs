@@ -71,7 +71,8 @@ public static class NetworkUsers
     // service will stop, but the orchestrator may not have written this yet.
     private static ClusterTask? FindTask(IStoreReader state, string networkId) =>
         state.TasksByService("").FirstOrDefault(t => Uses(t, networkId))
-        ?? state.All<Node>()
+        ?? state
+            .All<Node>()
             .Where(n => n.Attachments.Any(a => a.Network?.Id == networkId))
             .SelectMany(n => state.TasksByNode(n.Id))
             .FirstOrDefault(t => Uses(t, networkId) && (t.ServiceId.Length == 0 || state.Get<Service>(t.ServiceId) is not null));

@@ -13,7 +13,8 @@ internal static class TaskFacts
     public const string RejectionMessage = "task rejected by constraint enforcer";
 
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
-    public static bool IsRejectedByManager(this ClusterTask task) => task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
+    public static bool IsRejectedByManager(this ClusterTask task) =>
+        task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
 
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>

@@ -45,12 +45,13 @@ internal static class DataVersions
     }
 
     /// <summary>Finds a secret or config by its id.</summary>
-    public static IStoreObject? Find(IStoreReader state, ResourceType type, string id) => type switch
-    {
-        ResourceType.Secret => state.Get<Secret>(id),
-        ResourceType.Config => state.Get<Config>(id),
-        _ => null,
-    };
+    public static IStoreObject? Find(IStoreReader state, ResourceType type, string id) =>
+        type switch
+        {
+            ResourceType.Secret => state.Get<Secret>(id),
+            ResourceType.Config => state.Get<Config>(id),
+            _ => null,
+        };
 
     /// <summary>
     /// Gets the newest versions that were selected for a service, after its spec has changed. A version counts as selected from the moment
@@ -100,7 +101,8 @@ internal static class DataVersions
         }
 
         IReadOnlyList<T> versions = DataVersion.Sort(
-            found.Where(o => string.Equals(DataVersion.Of(GetAnnotations(o)).Name, name, StringComparison.OrdinalIgnoreCase)));
+            found.Where(o => string.Equals(DataVersion.Of(GetAnnotations(o)).Name, name, StringComparison.OrdinalIgnoreCase))
+        );
         return versions.Count > 0 ? versions[^1] : (T)data;
     }
 

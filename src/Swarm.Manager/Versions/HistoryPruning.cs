@@ -50,9 +50,12 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 
     private List<Resource> FindExcess(IStoreReader head, string serviceId)
     {
-        List<Resource> all = [.. head.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId))
-            .Where(static r => r.Kind == ServiceRevisions.Kind)
-            .OrderBy(static r => ServiceRevisions.Read(r)?.Number ?? 0)];
+        List<Resource> all =
+        [
+            .. head.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId))
+                .Where(static r => r.Kind == ServiceRevisions.Kind)
+                .OrderBy(static r => ServiceRevisions.Read(r)?.Number ?? 0),
+        ];
         if (head.Get<Service>(serviceId) is not { } service)
         {
             return head.GetByName<Resource>(ScalingRecords.GetName(serviceId)) is { } scaling ? [.. all, scaling] : all;
@@ -76,7 +79,10 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 
     private void Enqueue(Resource resource)
     {
-        if ((resource.Kind == ServiceRevisions.Kind ? ServiceRevisions.GetServiceId(resource) : ScalingRecords.GetServiceId(resource)) is { } serviceId)
+        if (
+            (resource.Kind == ServiceRevisions.Kind ? ServiceRevisions.GetServiceId(resource) : ScalingRecords.GetServiceId(resource)) is
+            { } serviceId
+        )
         {
             _services.Add(serviceId);
         }

@@ -72,8 +72,11 @@ internal static class RevisionHistory
         var records = ChangeRecords.Read(tx.ByNamePrefix<Resource>(ChangeRecords.GetNamePrefix(serviceId))).ToList();
         foreach (Resource stored in tx.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId)).ToList())
         {
-            if (stored.Kind == ServiceRevisions.Kind && ServiceRevisions.Read(stored) is { Author: "" or Managers } revision
-                && ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author)
+            if (
+                stored.Kind == ServiceRevisions.Kind
+                && ServiceRevisions.Read(stored) is { Author: "" or Managers } revision
+                && ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author
+            )
             {
                 revision.Author = author;
                 tx.Update(stored.WithPayload(Any.Pack(revision)));
@@ -134,12 +137,14 @@ internal static class RevisionHistory
 
         ManagedKinds.EnsureExists(tx, ServiceRevisions.Kind, "Earlier specs of services. The managers write these resources.");
 
-        tx.Create(new Resource
-        {
-            Id = tx.Ids.NewId(),
-            Annotations = new Annotations { Name = name },
-            Kind = ServiceRevisions.Kind,
-            Payload = Any.Pack(revision),
-        });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = ServiceRevisions.Kind,
+                Payload = Any.Pack(revision),
+            }
+        );
     }
 }

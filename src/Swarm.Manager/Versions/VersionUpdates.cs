@@ -32,8 +32,10 @@ internal sealed class VersionUpdates : IController
         {
             ServiceChanged(change.Old as Service, change.New as Service);
         }
-        else if (change is { Action: ChangeAction.Create, New: (Secret or Config) and { } data }
-            && _followers.TryGetValue(DataVersions.GetKey(data), out SortedSet<string>? followers))
+        else if (
+            change is { Action: ChangeAction.Create, New: (Secret or Config) and { } data }
+            && _followers.TryGetValue(DataVersions.GetKey(data), out SortedSet<string>? followers)
+        )
         {
             foreach (string id in followers)
             {
@@ -139,8 +141,12 @@ internal static class VersionSelection
         foreach (IStoreObject used in DataVersions.GetUsed(state, task))
         {
             string key = DataVersions.GetKey(used);
-            if (followed.Contains(key, StringComparer.OrdinalIgnoreCase) && DataVersions.FindLatest(state, used) is var newest
-                && newest.Id != used.Id && selected.GetValueOrDefault(key) != newest.Id)
+            if (
+                followed.Contains(key, StringComparer.OrdinalIgnoreCase)
+                && DataVersions.FindLatest(state, used) is var newest
+                && newest.Id != used.Id
+                && selected.GetValueOrDefault(key) != newest.Id
+            )
             {
                 latest[used.Id] = newest;
             }
@@ -151,17 +157,28 @@ internal static class VersionSelection
 
     private static TaskSpec Replace(TaskSpec task, Dictionary<string, IStoreObject> latest)
     {
-        TaskSpec replaced = task.WithResourceReferences(task.ResourceReferences.Select(
-            r => latest.TryGetValue(r.ResourceId, out IStoreObject? version) ? r.WithResourceId(version.Id) : r));
+        TaskSpec replaced = task.WithResourceReferences(
+            task.ResourceReferences.Select(r =>
+                latest.TryGetValue(r.ResourceId, out IStoreObject? version) ? r.WithResourceId(version.Id) : r
+            )
+        );
         if (task.Container is { } container)
         {
             replaced.Container = container
-                .WithSecrets(container.Secrets.Select(
-                    s => latest.TryGetValue(s.SecretId, out IStoreObject? version)
-                        ? s.WithSecretId(version.Id).WithSecretName(version.Name) : s))
-                .WithConfigs(container.Configs.Select(
-                    c => latest.TryGetValue(c.ConfigId, out IStoreObject? version)
-                        ? c.WithConfigId(version.Id).WithConfigName(version.Name) : c));
+                .WithSecrets(
+                    container.Secrets.Select(s =>
+                        latest.TryGetValue(s.SecretId, out IStoreObject? version)
+                            ? s.WithSecretId(version.Id).WithSecretName(version.Name)
+                            : s
+                    )
+                )
+                .WithConfigs(
+                    container.Configs.Select(c =>
+                        latest.TryGetValue(c.ConfigId, out IStoreObject? version)
+                            ? c.WithConfigId(version.Id).WithConfigName(version.Name)
+                            : c
+                    )
+                );
         }
 
         return replaced;

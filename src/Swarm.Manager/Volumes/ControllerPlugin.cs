@@ -32,11 +32,13 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
             Name = spec.Annotations.Name,
             VolumeCapabilities = { CsiMessages.ToCapability(spec.AccessMode) },
             CapacityRange = spec.CapacityRange is { } range
-                ? new Csi.CapacityRange { RequiredBytes = range.RequiredBytes, LimitBytes = range.LimitBytes } : null,
+                ? new Csi.CapacityRange { RequiredBytes = range.RequiredBytes, LimitBytes = range.LimitBytes }
+                : null,
             AccessibilityRequirements = spec.AccessibilityRequirements is { } topology
                 ? new Csi.TopologyRequirement
                 {
-                    Requisite = { topology.Requisite.Select(CsiMessages.ToCsi) }, Preferred = { topology.Preferred.Select(CsiMessages.ToCsi) },
+                    Requisite = { topology.Requisite.Select(CsiMessages.ToCsi) },
+                    Preferred = { topology.Preferred.Select(CsiMessages.ToCsi) },
                 }
                 : null,
         };
@@ -79,7 +81,10 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
 
         if (call.PluginNodeId.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node does not report this volume plugin. Check that it runs there.");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the node does not report this volume plugin. Check that it runs there."
+            );
         }
 
         var request = new Csi.ControllerPublishVolumeRequest
@@ -90,8 +95,10 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         };
         Add(request.Secrets, call.Secrets);
         Add(request.VolumeContext, call.Volume.VolumeInfo.VolumeContext);
-        Csi.ControllerPublishVolumeResponse response =
-            await _controller.ControllerPublishVolumeAsync(request, cancellationToken: cancellationToken);
+        Csi.ControllerPublishVolumeResponse response = await _controller.ControllerPublishVolumeAsync(
+            request,
+            cancellationToken: cancellationToken
+        );
         return new Dictionary<string, string>(response.PublishContext, StringComparer.Ordinal);
     }
 
@@ -102,7 +109,8 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         {
             var request = new Csi.ControllerUnpublishVolumeRequest
             {
-                VolumeId = call.Volume.VolumeInfo.VolumeId, NodeId = call.PluginNodeId,
+                VolumeId = call.Volume.VolumeInfo.VolumeId,
+                NodeId = call.PluginNodeId,
             };
             Add(request.Secrets, call.Secrets);
             await _controller.ControllerUnpublishVolumeAsync(request, cancellationToken: cancellationToken);
@@ -118,8 +126,10 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
             throw new SwarmException(SwarmErrorCode.Unavailable, "the plugin is not ready");
         }
 
-        Csi.GetPluginCapabilitiesResponse plugin =
-            await _identity.GetPluginCapabilitiesAsync(new Csi.GetPluginCapabilitiesRequest(), cancellationToken: cancellationToken);
+        Csi.GetPluginCapabilitiesResponse plugin = await _identity.GetPluginCapabilitiesAsync(
+            new Csi.GetPluginCapabilitiesRequest(),
+            cancellationToken: cancellationToken
+        );
         return plugin.Capabilities.Any(static c => c.Service?.Type == ServiceType.ControllerService);
     }
 
@@ -131,7 +141,9 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         }
 
         Csi.ControllerGetCapabilitiesResponse controller = await _controller.ControllerGetCapabilitiesAsync(
-            new Csi.ControllerGetCapabilitiesRequest(), cancellationToken: cancellationToken);
+            new Csi.ControllerGetCapabilitiesRequest(),
+            cancellationToken: cancellationToken
+        );
         return controller.Capabilities.Any(static c => c.Rpc?.Type == ControllerType.PublishUnpublishVolume);
     }
 

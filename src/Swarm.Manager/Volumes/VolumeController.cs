@@ -38,8 +38,11 @@ internal sealed class VolumeController : IController
             case Volume when change.New is Volume volume:
                 Enqueue(volume, change.Old as Volume);
                 break;
-            case ClusterTask task when change.Old is not ClusterTask old || change.New is null || old.HoldsResources() != task.HoldsResources()
-                || old.NodeId != task.NodeId:
+            case ClusterTask task
+                when change.Old is not ClusterTask old
+                    || change.New is null
+                    || old.HoldsResources() != task.HoldsResources()
+                    || old.NodeId != task.NodeId:
                 Enqueue(task);
                 break;
             case Node node when change.New is null:
@@ -65,7 +68,9 @@ internal sealed class VolumeController : IController
 
             // The call to the plugin may be in progress. So it must be reversed.
             State.PendingPublish => isUsed ? null : State.PendingUnpublish,
-            State.Published => isUsed ? null : isNodeKnown ? State.PendingNodeUnpublish : State.PendingUnpublish,
+            State.Published => isUsed ? null
+            : isNodeKnown ? State.PendingNodeUnpublish
+            : State.PendingUnpublish,
 
             // If a new task needs the volume, it waits until the volume is released. Then the volume is requested again.
             State.PendingNodeUnpublish => isNodeKnown ? null : State.PendingUnpublish,
@@ -81,8 +86,12 @@ internal sealed class VolumeController : IController
 
     private static bool Drain(IControllerContext context, Volume volume)
     {
-        foreach (ClusterTask task in volume.PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
-            .Where(t => Uses(t, volume.Id) && t.DesiredState <= TaskState.Complete).ToList())
+        foreach (
+            ClusterTask task in volume
+                .PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
+                .Where(t => Uses(t, volume.Id) && t.DesiredState <= TaskState.Complete)
+                .ToList()
+        )
         {
             if (!context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(task.Id, TaskState.Shutdown)))
             {
@@ -94,7 +103,8 @@ internal sealed class VolumeController : IController
     }
 
     private static bool Update(IControllerContext context, (string VolumeId, string NodeId) use) =>
-        context.Head.Get<Volume>(use.VolumeId) is not { } volume || Plan(volume, use.NodeId, context.Head) is not { } changed
+        context.Head.Get<Volume>(use.VolumeId) is not { } volume
+        || Plan(volume, use.NodeId, context.Head) is not { } changed
         || context.TryUpdateOrSkip(volume, tx => tx.Update(changed));
 
     private static bool Uses(ClusterTask task, string volumeId) =>

@@ -51,9 +51,11 @@ internal sealed partial class VolumeManager : IStartable
         bool isDone = true;
         try
         {
-            CallInvoker invoker = _plugins?.Find(plugin) ?? throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"the leader has no volume plugin {plugin}. Add it to all managers, for example with --volume-plugin.");
+            CallInvoker invoker = _plugins?.Find(plugin)
+                ?? throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the leader has no volume plugin {plugin}. Add it to all managers, for example with --volume-plugin."
+                );
             write = await CallAsync(new ControllerPlugin(invoker), call, end.Token);
         }
         catch (Exception e)
@@ -64,7 +66,8 @@ internal sealed partial class VolumeManager : IStartable
                 return;
             }
 
-            string reason = limit.IsCancellationRequested ? $"plugin {plugin} did not respond within {_timeout.TotalSeconds:0.###} s"
+            string reason = limit.IsCancellationRequested
+                ? $"plugin {plugin} did not respond within {_timeout.TotalSeconds:0.###} s"
                 : (e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : e.Message).ReplaceLineEndings(" ");
             LogFailed(_logger, call.Action.Kind, call.Volume.Spec?.Annotations?.Name ?? call.Volume.Id, call.Action.NodeId, reason);
             isDone = call is { Action.Kind: VolumeActionKind.Create, Volume.PendingDelete: true } && IsFinal(e);
@@ -75,7 +78,11 @@ internal sealed partial class VolumeManager : IStartable
     }
 
     // Returns the write for the result of the call.
-    private static async Task<Action<IStoreTransaction>> CallAsync(ControllerPlugin plugin, VolumeCall call, CancellationToken cancellationToken)
+    private static async Task<Action<IStoreTransaction>> CallAsync(
+        ControllerPlugin plugin,
+        VolumeCall call,
+        CancellationToken cancellationToken
+    )
     {
         switch (call.Action.Kind)
         {
@@ -95,15 +102,27 @@ internal sealed partial class VolumeManager : IStartable
     }
 
     // After other errors, the plugin can still be creating the volume (CSI specification, "Error Scheme").
-    private static bool IsFinal(Exception error) => error is RpcException
-    {
-        StatusCode: StatusCode.InvalidArgument or StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.AlreadyExists
-            or StatusCode.FailedPrecondition or StatusCode.PermissionDenied or StatusCode.Unauthenticated or StatusCode.Unimplemented,
-    };
+    private static bool IsFinal(Exception error) =>
+        error
+            is RpcException
+            {
+                StatusCode: StatusCode.InvalidArgument
+                    or StatusCode.NotFound
+                    or StatusCode.OutOfRange
+                    or StatusCode.AlreadyExists
+                    or StatusCode.FailedPrecondition
+                    or StatusCode.PermissionDenied
+                    or StatusCode.Unauthenticated
+                    or StatusCode.Unimplemented,
+            };
 
     private static string NameOf(VolumeActionKind kind) => kind.ToString().ToLowerInvariant();
 
-    [LoggerMessage(EventId = 290, EventName = "VolumeCallFailed", Level = LogLevel.Warning,
-        Message = "{Action} of volume {Volume} failed (node {NodeId}): {Reason}")]
+    [LoggerMessage(
+        EventId = 290,
+        EventName = "VolumeCallFailed",
+        Level = LogLevel.Warning,
+        Message = "{Action} of volume {Volume} failed (node {NodeId}): {Reason}"
+    )]
     private static partial void LogFailed(ILogger logger, VolumeActionKind action, string volume, string nodeId, string reason);
 }

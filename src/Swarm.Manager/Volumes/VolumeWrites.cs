@@ -80,5 +80,6 @@ internal static class VolumeWrites
 
     private static (Volume Volume, VolumePublishStatus Status)? Find(IStoreTransaction tx, VolumeAction action, State state) =>
         tx.Get<Volume>(action.VolumeId) is { } volume && volume.FindStatus(action.NodeId) is { } status && status.State == state
-            ? (volume, status) : null;
+            ? (volume, status)
+            : null;
 }

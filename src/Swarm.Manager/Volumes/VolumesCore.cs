@@ -160,11 +160,16 @@ internal sealed class VolumesCore : IReactorCore
             return volume.PendingDelete ? [new VolumeAction(VolumeActionKind.Delete, volume.Id)] : [];
         }
 
-        return volume.PublishStatus
-            .Where(s => (s.State == State.PendingUnpublish && CanUnpublish(volume, s)) || (s.State == State.PendingPublish && CanPublish(volume, s)))
+        return volume
+            .PublishStatus.Where(s =>
+                (s.State == State.PendingUnpublish && CanUnpublish(volume, s)) || (s.State == State.PendingPublish && CanPublish(volume, s))
+            )
             .OrderByDescending(static s => s.State)
             .Select(s => new VolumeAction(
-                s.State == State.PendingPublish ? VolumeActionKind.Publish : VolumeActionKind.Unpublish, volume.Id, s.NodeId));
+                s.State == State.PendingPublish ? VolumeActionKind.Publish : VolumeActionKind.Unpublish,
+                volume.Id,
+                s.NodeId
+            ));
     }
 
     // Plugins reject a volume for one node while it is attached to another node.
@@ -207,8 +212,8 @@ internal sealed class VolumesCore : IReactorCore
 /// <param name="Volume">The volume.</param>
 /// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
 /// <param name="Secrets">The secrets that the plugin needs.</param>
-internal sealed record VolumeCall(
-    VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets) : ReactorOutput;
+internal sealed record VolumeCall(VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets)
+    : ReactorOutput;
 
 /// <summary>A call to the controller part of a storage plugin.</summary>
 /// <param name="Kind">The kind of call.</param>

@@ -56,18 +56,19 @@ internal static class WatchEvents
         }
     }
 
-    private static Object Wrap(IStoreObject o) => o switch
-    {
-        Node x => new Object { Node = x },
-        Service x => new Object { Service = x },
-        Network x => new Object { Network = x },
-        ClusterTask x => new Object { Task = x },
-        Cluster x => new Object { Cluster = Redaction.Cluster(x) },
-        Secret x => new Object { Secret = Redaction.Secret(x) },
-        Resource x => new Object { Resource = x },
-        Extension x => new Object { Extension = x },
-        Config x => new Object { Config = x },
-        Volume x => new Object { Volume = x },
-        _ => new Object(),
-    };
+    private static Object Wrap(IStoreObject o) =>
+        o switch
+        {
+            Node x => new Object { Node = x },
+            Service x => new Object { Service = x },
+            Network x => new Object { Network = x },
+            ClusterTask x => new Object { Task = x },
+            Cluster x => new Object { Cluster = Redaction.Cluster(x) },
+            Secret x => new Object { Secret = Redaction.Secret(x) },
+            Resource x => new Object { Resource = x },
+            Extension x => new Object { Extension = x },
+            Config x => new Object { Config = x },
+            Volume x => new Object { Volume = x },
+            _ => new Object(),
+        };
 }

@@ -33,7 +33,12 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     /// <param name="read">Returns a state that includes all changes that any manager acknowledged, like
     /// <see cref="RaftProposer.ReadAsync"/>. Default: the committed state of the writer.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
-    public WatchService(StoreWriter writer, Mailbox mailbox, WatchOptions? options = null, Func<CancellationToken, Task<StoreView>>? read = null)
+    public WatchService(
+        StoreWriter writer,
+        Mailbox mailbox,
+        WatchOptions? options = null,
+        Func<CancellationToken, Task<StoreView>>? read = null
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(mailbox);
@@ -58,7 +63,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
                     $"this manager already serves the maximum of {_options.MaxWatches.ToString(CultureInfo.InvariantCulture)} watches. "
-                        + "End a watch, or use another manager");
+                        + "End a watch, or use another manager"
+                );
             }
 
             using FeedReader feed = _writer.Feed.Subscribe(_options.MaxWaiting);
@@ -108,7 +114,12 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     }
 
     private async Task SendChangesAsync(
-        WatchRequest request, WatchFilter filter, FeedReader feed, IServerStreamWriter<WatchMessage> messages, CancellationToken cancellation)
+        WatchRequest request,
+        WatchFilter filter,
+        FeedReader feed,
+        IServerStreamWriter<WatchMessage> messages,
+        CancellationToken cancellation
+    )
     {
         // The first item is the current state. Earlier changes come from the history, later changes from the feed.
         await feed.WaitAsync(cancellation);
@@ -119,7 +130,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         {
             throw CreateAbortedError(
                 $"the cluster has not reached version {known.ToString(CultureInfo.InvariantCulture)}. "
-                    + "It is a different cluster, or it was restored from a backup");
+                    + "It is a different cluster, or it was restored from a backup"
+            );
         }
 
         IReadOnlyList<FeedItem> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
@@ -135,7 +147,9 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
             {
                 if (item.IsReset)
                 {
-                    throw CreateAbortedError("this watch has lost changes, because the watcher was too slow or a snapshot replaced the log");
+                    throw CreateAbortedError(
+                        "this watch has lost changes, because the watcher was too slow or a snapshot replaced the log"
+                    );
                 }
 
                 await SendChangesAsync(item);
@@ -151,7 +165,9 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 return;
             }
 
-            foreach (WatchMessage message in WatchEvents.CreateMessages(item, filter, request.IncludeOldObject, known, _options.MaxMessageBytes))
+            foreach (
+                WatchMessage message in WatchEvents.CreateMessages(item, filter, request.IncludeOldObject, known, _options.MaxMessageBytes)
+            )
             {
                 cancellation.ThrowIfCancellationRequested();
                 await messages.WriteAsync(message, CancellationToken.None);
@@ -168,8 +184,10 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
             var moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             if (_history.TryGet(after, upTo, moved, out IReadOnlyList<FeedItem>? steps))
             {
-                return steps ?? throw CreateAbortedError(
-                    $"this manager no longer has the changes since version {after.ToString(CultureInfo.InvariantCulture)}");
+                return steps
+                    ?? throw CreateAbortedError(
+                        $"this manager no longer has the changes since version {after.ToString(CultureInfo.InvariantCulture)}"
+                    );
             }
 
             using (cancellation.Register(static moved => ((TaskCompletionSource)moved!).TrySetResult(), moved))

@@ -96,7 +96,12 @@ public sealed class ConntrackClient : IDisposable
         }
 
         return failures.FindIndex(static f => f.Errno != Linux.ENOENT) is >= 0 and int rejected
-            ? throw new NetlinkException(failures[rejected].Errno, "delete the tracked connections to server", server.ToString(), failures[rejected].Detail)
+            ? throw new NetlinkException(
+                failures[rejected].Errno,
+                "delete the tracked connections to server",
+                server.ToString(),
+                failures[rejected].Detail
+            )
             : deletions.Count - failures.Count;
     }
 }

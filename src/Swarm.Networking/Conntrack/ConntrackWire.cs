@@ -97,15 +97,24 @@ internal static class ConntrackWire
             {
                 switch (part.Type, attribute.Type)
                 {
-                    case (TupleAddresses, SourceV4 or SourceV6): isAddress = attribute.Value.SequenceEqual(server.Address); break;
-                    case (TupleProtocol, ProtocolNumber): protocol = attribute.Read<byte>(); break;
-                    case (TupleProtocol, SourcePort): port = attribute.BigEndian; break;
-                    default: break;
+                    case (TupleAddresses, SourceV4 or SourceV6):
+                        isAddress = attribute.Value.SequenceEqual(server.Address);
+                        break;
+                    case (TupleProtocol, ProtocolNumber):
+                        protocol = attribute.Read<byte>();
+                        break;
+                    case (TupleProtocol, SourcePort):
+                        port = attribute.BigEndian;
+                        break;
+                    default:
+                        break;
                 }
             }
         }
 
-        return isAddress && (server.Protocol ?? protocol) == protocol && (server.Port == 0 || server.Port == port)
+        return isAddress
+            && (server.Protocol ?? protocol) == protocol
+            && (server.Port == 0 || server.Port == port)
             && (!server.IsStale || protocol == (int)ProtocolType.Udp || !HasReply(attributes));
     }
 
@@ -151,16 +160,26 @@ internal static class ConntrackWire
         {
             switch (attribute.Type)
             {
-                case Original: original = ReadTuple(attribute.Nested); break;
-                case Reply: responseWriter = ReadTuple(attribute.Nested); break;
-                case Status: status = BigEndian(attribute); break;
-                case Mark: mark = BigEndian(attribute); break;
-                default: break;
+                case Original:
+                    original = ReadTuple(attribute.Nested);
+                    break;
+                case Reply:
+                    responseWriter = ReadTuple(attribute.Nested);
+                    break;
+                case Status:
+                    status = BigEndian(attribute);
+                    break;
+                case Mark:
+                    mark = BigEndian(attribute);
+                    break;
+                default:
+                    break;
             }
         }
 
         return message.Type == New && original is not null && responseWriter is not null
-            ? new TrackedConnection(original, responseWriter, (ConntrackStatus)status, mark) : null;
+            ? new TrackedConnection(original, responseWriter, (ConntrackStatus)status, mark)
+            : null;
     }
 
     private static ConntrackTuple? ReadTuple(NetlinkAttributes parts)
@@ -172,18 +191,30 @@ internal static class ConntrackWire
             {
                 switch (part.Type, attribute.Type)
                 {
-                    case (TupleAddresses, SourceV4 or SourceV6): source = LinkWire.AddressOf(attribute); break;
-                    case (TupleAddresses, DestinationV4 or DestinationV6): destination = LinkWire.AddressOf(attribute); break;
-                    case (TupleProtocol, ProtocolNumber): protocol = attribute.Read<byte>(); break;
-                    case (TupleProtocol, SourcePort): sourcePort = attribute.BigEndian; break;
-                    case (TupleProtocol, DestinationPort): destinationPort = attribute.BigEndian; break;
-                    default: break;
+                    case (TupleAddresses, SourceV4 or SourceV6):
+                        source = LinkWire.AddressOf(attribute);
+                        break;
+                    case (TupleAddresses, DestinationV4 or DestinationV6):
+                        destination = LinkWire.AddressOf(attribute);
+                        break;
+                    case (TupleProtocol, ProtocolNumber):
+                        protocol = attribute.Read<byte>();
+                        break;
+                    case (TupleProtocol, SourcePort):
+                        sourcePort = attribute.BigEndian;
+                        break;
+                    case (TupleProtocol, DestinationPort):
+                        destinationPort = attribute.BigEndian;
+                        break;
+                    default:
+                        break;
                 }
             }
         }
 
         return source is null || destination is null
-            ? null : new ConntrackTuple((ProtocolType)protocol, new IPEndPoint(source, sourcePort), new IPEndPoint(destination, destinationPort));
+            ? null
+            : new ConntrackTuple((ProtocolType)protocol, new IPEndPoint(source, sourcePort), new IPEndPoint(destination, destinationPort));
     }
 
     private static bool HasReply(NetlinkAttributes attributes)

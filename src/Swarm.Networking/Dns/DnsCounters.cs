@@ -14,13 +14,15 @@ internal sealed class DnsCounters
 
     public Exception? LastError => _lastError;
 
-    public DnsStatistics Read() => new(
-        Interlocked.Read(ref _answered),
-        Interlocked.Read(ref _forwarded),
-        Interlocked.Read(ref _failed),
-        Interlocked.Read(ref _refused),
-        Interlocked.Read(ref _ignored),
-        Interlocked.Read(ref _errors));
+    public DnsStatistics Read() =>
+        new(
+            Interlocked.Read(ref _answered),
+            Interlocked.Read(ref _forwarded),
+            Interlocked.Read(ref _failed),
+            Interlocked.Read(ref _refused),
+            Interlocked.Read(ref _ignored),
+            Interlocked.Read(ref _errors)
+        );
 
     public void Answered()
     {

@@ -41,7 +41,8 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
     /// <summary>Writes a response without records.</summary>
     public void WriteResponse(DnsResponseCode code, DnsFlags flags = DnsFlags.None) =>
         ResponseLength = DnsResponseWriter.TryCreate(Query.Span, ResponseBuffer.Span, isStream, out DnsResponseWriter responseWriter)
-            ? responseWriter.Write(code, flags) : 0;
+            ? responseWriter.Write(code, flags)
+            : 0;
 
     /// <summary>Reads a query from a connection. Returns false if the connection was closed or if the query is too long.</summary>
     public async ValueTask<bool> TryReceiveQueryAsync(Socket connection, CancellationToken cancellationToken)
@@ -86,7 +87,7 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
     private static async ValueTask<int> ReceiveAsync(Socket connection, Memory<byte> buffer, CancellationToken cancellationToken)
     {
         int desired = LengthBytes;
-        for (int got = 0; got < desired;)
+        for (int got = 0; got < desired; )
         {
             int more = await connection.ReceiveAsync(buffer[got..desired], SocketFlags.None, cancellationToken);
             if (more == 0)

@@ -95,7 +95,9 @@ internal sealed class DnsForwarder
                     // An upstream server that returns SERVFAIL or REFUSED leaves the query to the next one. There is no second round,
                     // because the responses would be the same.
                     hasResponse = true;
-                    if ((DnsResponseCode)(exchange.Response.Span[3] & 0xF) is not (DnsResponseCode.ServerFailure or DnsResponseCode.Refused))
+                    if (
+                        (DnsResponseCode)(exchange.Response.Span[3] & 0xF) is not (DnsResponseCode.ServerFailure or DnsResponseCode.Refused)
+                    )
                     {
                         return true;
                     }

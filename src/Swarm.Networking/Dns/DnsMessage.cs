@@ -70,9 +70,11 @@ internal readonly ref struct DnsMessage
         message = default;
         int at = HeaderBytes;
         DnsQuestion question = default;
-        if (bytes.Length < HeaderBytes
+        if (
+            bytes.Length < HeaderBytes
             || BinaryPrimitives.ReadUInt16BigEndian(bytes[4..]) is var questions
-                && (questions > 1 || (questions == 1 && !DnsQuestion.TryRead(bytes, ref at, out question))))
+                && (questions > 1 || (questions == 1 && !DnsQuestion.TryRead(bytes, ref at, out question)))
+        )
         {
             return false;
         }
@@ -178,7 +180,11 @@ internal readonly ref struct DnsQuestion
         ReadOnlySpan<byte> rest = message[offset..];
         offset += 4;
         question = new DnsQuestion(
-            name, (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(rest), BinaryPrimitives.ReadUInt16BigEndian(rest[2..]), message[start..offset]);
+            name,
+            (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(rest),
+            BinaryPrimitives.ReadUInt16BigEndian(rest[2..]),
+            message[start..offset]
+        );
         return true;
     }
 }

@@ -56,7 +56,8 @@ internal readonly ref struct DnsName
     /// <returns>True if the names are equal.</returns>
     public bool Matches(DnsName other)
     {
-        int position = _start, otherPosition = other._start;
+        int position = _start,
+            otherPosition = other._start;
         while (true)
         {
             ReadOnlySpan<byte> label = NextLabel(_message, ref position);
@@ -85,7 +86,8 @@ internal readonly ref struct DnsName
             text.Append(text.Length > 0 ? "." : "");
             foreach (byte b in label)
             {
-                _ = b is (byte)'.' or (byte)'\\' ? text.Append('\\').Append((char)b)
+                _ =
+                    b is (byte)'.' or (byte)'\\' ? text.Append('\\').Append((char)b)
                     : b is > 0x20 and < 0x7F ? text.Append((char)b)
                     : text.Append('\\').Append(b.ToString("D3", null));
             }
@@ -101,8 +103,12 @@ internal readonly ref struct DnsName
     internal static bool TryRead(ReadOnlySpan<byte> message, scoped ref int offset, out DnsName name)
     {
         name = new DnsName(message, offset);
-        int at = offset, end = -1, bytes = 1, pointers = 0;
-        int start = offset, limit = message.Length;
+        int at = offset,
+            end = -1,
+            bytes = 1,
+            pointers = 0;
+        int start = offset,
+            limit = message.Length;
         while ((uint)at < (uint)limit)
         {
             int length = message[at];
@@ -167,9 +173,11 @@ internal readonly ref struct DnsName
     /// <summary>Converts a name to bytes, with a zero at the end.</summary>
     internal static byte[] Encode(string text)
     {
-        return TryEncode(text) ?? throw new ArgumentException(
-            $"'{text}' is not a valid DNS name. Use labels of 1 to 63 visible ASCII characters, separated by dots, up to 253 characters in total.",
-            nameof(text));
+        return TryEncode(text)
+            ?? throw new ArgumentException(
+                $"'{text}' is not a valid DNS name. Use labels of 1 to 63 visible ASCII characters, separated by dots, up to 253 characters in total.",
+                nameof(text)
+            );
     }
 
     /// <summary>

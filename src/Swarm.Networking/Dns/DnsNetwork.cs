@@ -51,9 +51,10 @@ public sealed class DnsNetwork
     /// <summary>Finds an encoded name. The name must not have a zero at the end.</summary>
     internal bool TryFind(ReadOnlySpan<byte> name, out DnsAddresses? addresses) => _bySpan.TryGetValue(name, out addresses);
 
-    private static byte[] Encode(string name) => DnsName.Encode(name) is { Length: > 1 } bytes
-        ? bytes[..^1]
-        : throw new ArgumentException("The root ('.') cannot be the name of a network, a service or a task.", nameof(name));
+    private static byte[] Encode(string name) =>
+        DnsName.Encode(name) is { Length: > 1 } bytes
+            ? bytes[..^1]
+            : throw new ArgumentException("The root ('.') cannot be the name of a network, a service or a task.", nameof(name));
 
     private void Add(DnsService service)
     {
@@ -131,22 +132,24 @@ internal sealed record DnsAddresses(byte[] IPv4, byte[] IPv6, byte[] Target)
     public static DnsAddresses Create(IReadOnlyCollection<IPAddress> addresses)
     {
         int ipv6Count = addresses.Count(static a => a.AddressFamily == AddressFamily.InterNetworkV6);
-        byte[] ipv4 = new byte[(addresses.Count - ipv6Count) * 4], ipv6 = new byte[ipv6Count * 16];
-        int ipv4Length = 0, ipv6Length = 0;
+        byte[] ipv4 = new byte[(addresses.Count - ipv6Count) * 4],
+            ipv6 = new byte[ipv6Count * 16];
+        int ipv4Length = 0,
+            ipv6Length = 0;
         foreach (IPAddress address in addresses)
         {
-            _ = address.AddressFamily == AddressFamily.InterNetworkV6
-                ? address.TryWriteBytes(ipv6.AsSpan(ipv6Length), out int written) && (ipv6Length += written) > 0
-                : address.TryWriteBytes(ipv4.AsSpan(ipv4Length), out written) && (ipv4Length += written) > 0;
+            _ =
+                address.AddressFamily == AddressFamily.InterNetworkV6
+                    ? address.TryWriteBytes(ipv6.AsSpan(ipv6Length), out int written) && (ipv6Length += written) > 0
+                    : address.TryWriteBytes(ipv4.AsSpan(ipv4Length), out written) && (ipv4Length += written) > 0;
         }
 
         return addresses.Count == 0 ? None : new DnsAddresses(ipv4, ipv6, []);
     }
 
     /// <summary>Combines two sets of addresses and removes duplicates.</summary>
-    public DnsAddresses Union(DnsAddresses others) => ReferenceEquals(this, others)
-        ? this
-        : Create([.. All().Union(others.All())]) with { Target = Target };
+    public DnsAddresses Union(DnsAddresses others) =>
+        ReferenceEquals(this, others) ? this : Create([.. All().Union(others.All())]) with { Target = Target };
 
     private IEnumerable<IPAddress> All() => IPv4.Chunk(4).Concat(IPv6.Chunk(16)).Select(static b => new IPAddress(b));
 }

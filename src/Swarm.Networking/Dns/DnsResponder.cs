@@ -131,8 +131,14 @@ internal sealed class DnsClientZones
     public IReadOnlyDictionary<IPAddress, DnsZone> Zones { get; }
 
     /// <summary>Finds the zone for the sender of a UDP message. Null if the client has no own zone.</summary>
-    public DnsZone? Find(SocketAddress client) => _zones.Count == 0 ? null : Find(client.Family == AddressFamily.InterNetworkV6
-        ? client.Buffer.Span.Slice(OffsetV6, 16) : client.Buffer.Span.Slice(OffsetV4, 4));
+    public DnsZone? Find(SocketAddress client) =>
+        _zones.Count == 0
+            ? null
+            : Find(
+                client.Family == AddressFamily.InterNetworkV6
+                    ? client.Buffer.Span.Slice(OffsetV6, 16)
+                    : client.Buffer.Span.Slice(OffsetV4, 4)
+            );
 
     /// <summary>Finds the zone for the client of a connection. Null if the client has no own zone.</summary>
     public DnsZone? Find(IPAddress? client) => _zones.Count == 0 || client is null ? null : Find(client.GetAddressBytes());
@@ -140,7 +146,8 @@ internal sealed class DnsClientZones
     private DnsZone? Find(ReadOnlySpan<byte> address) => _zones.GetValueOrDefault(KeyOf(address));
 
     // An IPv4 address has the same key as the IPv6 address that a socket for both families shows instead of it (RFC 4291 §2.5.5.2).
-    private static UInt128 KeyOf(ReadOnlySpan<byte> address) => address.Length == 4
-        ? new UInt128(0, 0xffff_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address))
-        : BinaryPrimitives.ReadUInt128BigEndian(address);
+    private static UInt128 KeyOf(ReadOnlySpan<byte> address) =>
+        address.Length == 4
+            ? new UInt128(0, 0xffff_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address))
+            : BinaryPrimitives.ReadUInt128BigEndian(address);
 }

@@ -100,7 +100,14 @@ internal readonly ref struct DnsResponseWriter
         return End(ref writer, isComplete, DnsResponseCode.None);
     }
 
-    private static bool TryAdd(ref DnsWriter writer, DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> addresses, int size, ulong rotation)
+    private static bool TryAdd(
+        ref DnsWriter writer,
+        DnsRecordType type,
+        uint timeToLive,
+        ReadOnlySpan<byte> addresses,
+        int size,
+        ulong rotation
+    )
     {
         int first = addresses.IsEmpty ? 0 : (int)(rotation % (uint)(addresses.Length / size)) * size;
         for (int i = first; i < addresses.Length; i += size)

@@ -161,7 +161,7 @@ public sealed class DnsServer : IAsyncDisposable
         byte[] query = GC.AllocateUninitializedArray<byte>(DnsResponseWriter.MaxQueryBytes, pinned: true);
         byte[] response = GC.AllocateUninitializedArray<byte>(_responder.Options.MaxUdpBytes, pinned: true);
         var client = new SocketAddress(_udp.AddressFamily);
-        for (bool hasFailed = false; ;)
+        for (bool hasFailed = false; ; )
         {
             try
             {

@@ -79,7 +79,8 @@ public sealed class DnsServerOptions
         Check(
             ResponseWithoutUpstreams is DnsResponseCode.ServerFailure or DnsResponseCode.NameError or DnsResponseCode.Refused,
             nameof(ResponseWithoutUpstreams),
-            "must be ServerFailure, NameError or Refused");
+            "must be ServerFailure, NameError or Refused"
+        );
         Check(MaxUdpBytes is >= DnsMessage.MinUdpBytes and <= 16 * 1024, nameof(MaxUdpBytes), "must be from 512 to 16384");
         Check(MaxConnections is >= 1 and <= 10_000, nameof(MaxConnections), "must be from 1 to 10000");
         Check(IdleTimeout.TotalMilliseconds is >= 10 and <= 600_000, nameof(IdleTimeout), "must be from 10 ms to 10 min");

@@ -30,7 +30,12 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
     /// <param name="counters">Receives errors.</param>
     /// <param name="stop">Cancels the query.</param>
     public async ValueTask<bool> TryQueryAsync(
-        DnsExchange exchange, bool retryTruncated, PendingDnsQueries pending, DnsCounters counters, CancellationToken stop)
+        DnsExchange exchange,
+        bool retryTruncated,
+        PendingDnsQueries pending,
+        DnsCounters counters,
+        CancellationToken stop
+    )
     {
         using var timeout = new CancellationTokenSource(options.UpstreamTimeout, options.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, stop);
@@ -49,8 +54,11 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
         {
             Volatile.Write(ref _failed, options.Time.GetTimestamp());
             _hasFailed = true;
-            counters.Error(e is not OperationCanceledException
-                ? e : new TimeoutException($"{endPoint} did not respond within {options.UpstreamTimeout.TotalSeconds} s."));
+            counters.Error(
+                e is not OperationCanceledException
+                    ? e
+                    : new TimeoutException($"{endPoint} did not respond within {options.UpstreamTimeout.TotalSeconds} s.")
+            );
             return false;
         }
     }
@@ -66,7 +74,8 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
             return false;
         }
 
-        int queryOffset = DnsMessage.HeaderBytes, responseOffset = DnsMessage.HeaderBytes;
+        int queryOffset = DnsMessage.HeaderBytes,
+            responseOffset = DnsMessage.HeaderBytes;
         return BinaryPrimitives.ReadUInt16BigEndian(response[4..]) switch
         {
             0 => (response[3] & 0xF) != 0,
@@ -98,8 +107,7 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
             do
             {
                 exchange.ResponseLength = await socket.ReceiveAsync(exchange.ResponseBuffer, SocketFlags.None, end);
-            }
-            while (!IsResponse(exchange.Query.Span, exchange.Response.Span));
+            } while (!IsResponse(exchange.Query.Span, exchange.Response.Span));
         }
         finally
         {

@@ -106,7 +106,8 @@ internal ref struct DnsWriter
     /// <returns>False if the answer does not fit.</returns>
     public bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> data)
     {
-        int at = Length, known = _labelCount;
+        int at = Length,
+            known = _labelCount;
         if (!TryPutName(owner, ref at) || _end - at < FixedBytes || !data.TryCopyTo(_message[(at + FixedBytes).._end]))
         {
             return ResetLabels(known);
@@ -124,7 +125,8 @@ internal ref struct DnsWriter
     /// <returns>False if the answer does not fit.</returns>
     public bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, DnsName target)
     {
-        int at = Length, known = _labelCount;
+        int at = Length,
+            known = _labelCount;
         if (!TryPutName(owner, ref at))
         {
             return ResetLabels(known);
@@ -180,7 +182,10 @@ internal ref struct DnsWriter
     }
 
     private readonly void IncrementCount(int position) =>
-        BinaryPrimitives.WriteUInt16BigEndian(_message[position..], (ushort)(BinaryPrimitives.ReadUInt16BigEndian(_message[position..]) + 1));
+        BinaryPrimitives.WriteUInt16BigEndian(
+            _message[position..],
+            (ushort)(BinaryPrimitives.ReadUInt16BigEndian(_message[position..]) + 1)
+        );
 
     private readonly void ThrowIfNotEmpty()
     {

@@ -60,7 +60,10 @@ public sealed class DnsZone
         length = 0;
         if (response.Length < MinResponseBytes)
         {
-            throw new ArgumentException($"The buffer for the response is too small. It needs at least {MinResponseBytes} bytes.", nameof(response));
+            throw new ArgumentException(
+                $"The buffer for the response is too small. It needs at least {MinResponseBytes} bytes.",
+                nameof(response)
+            );
         }
 
         if (!DnsResponseWriter.TryCreate(query, response, isStream, out DnsResponseWriter responseWriter))
@@ -69,7 +72,8 @@ public sealed class DnsZone
         }
 
         DnsQuestion question = responseWriter.Query.Question;
-        DnsResponseCode problem = responseWriter.ErrorCode != DnsResponseCode.None ? responseWriter.ErrorCode
+        DnsResponseCode problem =
+            responseWriter.ErrorCode != DnsResponseCode.None ? responseWriter.ErrorCode
             : question.Type is (>= FirstMeta and < DnsRecordType.Any) or DnsRecordType.Opt ? DnsResponseCode.NotImplemented
             : question.Class is DnsQuestion.Internet or DnsQuestion.AnyClass ? DnsResponseCode.None
             : DnsResponseCode.Refused;
@@ -107,7 +111,9 @@ public sealed class DnsZone
 
         foreach (DnsNetwork network in _networks)
         {
-            if (TryRemoveSuffix(name, network.Suffix, out ReadOnlySpan<byte> inside) && network.TryFind(inside, out DnsAddresses? addresses))
+            if (
+                TryRemoveSuffix(name, network.Suffix, out ReadOnlySpan<byte> inside) && network.TryFind(inside, out DnsAddresses? addresses)
+            )
             {
                 return addresses;
             }

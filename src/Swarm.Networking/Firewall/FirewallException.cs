@@ -8,7 +8,5 @@ public sealed class FirewallException : IOException
     /// <param name="message">What failed, with the output of the tool.</param>
     /// <param name="innerException">The reason why the tool could not start. Null if it started.</param>
     public FirewallException(string message, Exception? innerException = null)
-        : base(message, innerException)
-    {
-    }
+        : base(message, innerException) { }
 }

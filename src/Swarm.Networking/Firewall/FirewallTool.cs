@@ -14,10 +14,17 @@ internal static class FirewallTool
     /// <exception cref="FirewallException">The tool is not installed, or it failed.</exception>
     public static string Run(NetworkNamespace ns, string program, IEnumerable<string> arguments, string input = "") =>
         TryRun(ns, program, arguments, input, out string output, out string error)
-            ? output : throw new FirewallException($"{program} failed: {Truncate(error)}");
+            ? output
+            : throw new FirewallException($"{program} failed: {Truncate(error)}");
 
     public static bool TryRun(
-        NetworkNamespace ns, string program, IEnumerable<string> arguments, string input, out string output, out string error)
+        NetworkNamespace ns,
+        string program,
+        IEnumerable<string> arguments,
+        string input,
+        out string output,
+        out string error
+    )
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -33,7 +40,10 @@ internal static class FirewallTool
         }
         catch (Win32Exception e)
         {
-            throw new FirewallException($"{program} could not start ({e.Message}): install it, on Debian with \"apt-get install {PackageOf(program)}\"", e);
+            throw new FirewallException(
+                $"{program} could not start ({e.Message}): install it, on Debian with \"apt-get install {PackageOf(program)}\"",
+                e
+            );
         }
 
         using (process)

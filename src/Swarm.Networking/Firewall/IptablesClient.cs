@@ -47,7 +47,8 @@ public sealed class IptablesClient
             (null, _) => IptablesBackend.Nft,
             (_, null) => IptablesBackend.Legacy,
             _ when legacy == nft => FirewallTool.Run(ns, "iptables", ["--version"]).Contains("legacy", StringComparison.Ordinal)
-                ? IptablesBackend.Legacy : IptablesBackend.Nft,
+                ? IptablesBackend.Legacy
+                : IptablesBackend.Nft,
             _ => legacy > nft ? IptablesBackend.Legacy : IptablesBackend.Nft,
         };
     }
@@ -62,7 +63,10 @@ public sealed class IptablesClient
         ArgumentNullException.ThrowIfNull(chains);
         if (chains.FirstOrDefault(c => !c.Name.StartsWith(_prefix, StringComparison.Ordinal) || c.Name.Length > MaxName) is { } problem)
         {
-            throw new ArgumentException($"'{problem.Name}' must start with {_prefix} and have at most {MaxName} characters", nameof(chains));
+            throw new ArgumentException(
+                $"'{problem.Name}' must start with {_prefix} and have at most {MaxName} characters",
+                nameof(chains)
+            );
         }
 
         Replace(chains);
@@ -108,7 +112,9 @@ public sealed class IptablesClient
             string[] lines = [.. present.Where(p => p.Table == table).Select(static p => p.Line)];
             string[] obsolete =
             [
-                .. lines.Where(static l => l.StartsWith(':')).Select(static l => l[1..].Split(' ')[0])
+                .. lines
+                    .Where(static l => l.StartsWith(':'))
+                    .Select(static l => l[1..].Split(' ')[0])
                     .Where(n => n.StartsWith(_prefix, StringComparison.Ordinal) && desired.All(w => w.Name != n)),
             ];
             script.Append(CultureInfo.InvariantCulture, $"*{table}\n");
@@ -126,7 +132,8 @@ public sealed class IptablesClient
 
             // The jumps must be the first rules of the built-in chains, and each must exist once. If this is already true, they stay
             // unchanged.
-            bool areInPlace = existingJumps.SequenceEqual(jumps) && jumps.All(j => AreFirst(lines, j[..j.IndexOf(' ', StringComparison.Ordinal)], jumps));
+            bool areInPlace =
+                existingJumps.SequenceEqual(jumps) && jumps.All(j => AreFirst(lines, j[..j.IndexOf(' ', StringComparison.Ordinal)], jumps));
             foreach (string jump in areInPlace ? [] : existingJumps)
             {
                 script.Append(CultureInfo.InvariantCulture, $"-D {jump}\n");
@@ -167,7 +174,8 @@ public sealed class IptablesClient
         try
         {
             return FirewallTool.TryRun(ns, program, [], "", out string text, out _)
-                ? text.Split('\n').Count(static l => l.StartsWith("-A", StringComparison.Ordinal)) : null;
+                ? text.Split('\n').Count(static l => l.StartsWith("-A", StringComparison.Ordinal))
+                : null;
         }
         catch (FirewallException)
         {
@@ -178,7 +186,11 @@ public sealed class IptablesClient
     private static bool AreFirst(string[] lines, string chain, string[] jumps)
     {
         string[] desired = [.. jumps.Where(j => j.StartsWith(chain + " ", StringComparison.Ordinal))];
-        return lines.Where(l => l.StartsWith($"-A {chain} ", StringComparison.Ordinal)).Take(desired.Length).Select(static l => l[3..]).SequenceEqual(desired);
+        return lines
+            .Where(l => l.StartsWith($"-A {chain} ", StringComparison.Ordinal))
+            .Take(desired.Length)
+            .Select(static l => l[3..])
+            .SequenceEqual(desired);
     }
 
     // Several owners can have a last jump in the same chain. Their order does not matter.
@@ -187,7 +199,9 @@ public sealed class IptablesClient
         string from = $"-A {jump[..jump.IndexOf(' ', StringComparison.Ordinal)]} ";
         string suffix = "-" + jump[(jump.LastIndexOf(_prefix, StringComparison.Ordinal) + _prefix.Length)..];
         return lines.Count(l => l == "-A " + jump) == 1
-            && lines.Where(l => l.StartsWith(from, StringComparison.Ordinal)).SkipWhile(l => l != "-A " + jump)
+            && lines
+                .Where(l => l.StartsWith(from, StringComparison.Ordinal))
+                .SkipWhile(l => l != "-A " + jump)
                 .All(l => l.EndsWith(suffix, StringComparison.Ordinal));
     }
 
@@ -210,8 +224,13 @@ public sealed class IptablesClient
         || IsJumpFromElsewhere(item.Line);
 
     private string FormatOwn(List<(string Table, string Line)> present) =>
-        string.Join('\n', present.Where(IsOwn).OrderBy(static p => p.Table, StringComparer.Ordinal)
-            .Select(static p => $"{p.Table} {(p.Line[0] == ':' ? p.Line.Split(' ')[0] : p.Line)}"));
+        string.Join(
+            '\n',
+            present
+                .Where(IsOwn)
+                .OrderBy(static p => p.Table, StringComparer.Ordinal)
+                .Select(static p => $"{p.Table} {(p.Line[0] == ':' ? p.Line.Split(' ')[0] : p.Line)}")
+        );
 
     private List<(string Table, string Line)> Read()
     {

@@ -69,7 +69,8 @@ internal sealed class LegacyRuleTables : IDisposable
         length = entries.Length;
 
         // This call fails if the size of the table changed after the first call.
-        return LibC.getsockopt(_socket, _layout.Level, GetEntries, ref entries[0], ref length) >= 0 && Add(entries.AsSpan(EntriesHeaderBytes), hash);
+        return LibC.getsockopt(_socket, _layout.Level, GetEntries, ref entries[0], ref length) >= 0
+            && Add(entries.AsSpan(EntriesHeaderBytes), hash);
     }
 
     // struct ipt_entry and struct ip6t_entry contain the offset of the next entry, then the counters, then the matches and the target.

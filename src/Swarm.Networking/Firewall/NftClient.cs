@@ -51,7 +51,8 @@ public sealed class NftClient(NetworkNamespace ns)
                 _chainHeaders.Clear();
             }
 
-            string? existing = table.Declarations.Length > 0 ? null : _chainHeaders.GetValueOrDefault(table.QualifiedName) ?? ChainHeadersOf(Read(table));
+            string? existing =
+                table.Declarations.Length > 0 ? null : _chainHeaders.GetValueOrDefault(table.QualifiedName) ?? ChainHeadersOf(Read(table));
             _generation = null;
             FirewallTool.Run(ns, Tool, ["-f", "-"], table.ToScript(keepChains: existing == table.ChainHeaders));
             uint? after = generation.Read();
@@ -73,7 +74,15 @@ public sealed class NftClient(NetworkNamespace ns)
     {
         ArgumentNullException.ThrowIfNull(table);
         return FirewallTool.TryRun(
-            ns, Tool, ["--stateless", "--numeric-priority", "list", "table", .. table.QualifiedName.Split(' ')], "", out string text, out _) ? text : null;
+            ns,
+            Tool,
+            ["--stateless", "--numeric-priority", "list", "table", .. table.QualifiedName.Split(' ')],
+            "",
+            out string text,
+            out _
+        )
+            ? text
+            : null;
     }
 
     /// <summary>Removes a table. Does nothing if the table does not exist.</summary>
@@ -89,18 +98,22 @@ public sealed class NftClient(NetworkNamespace ns)
     internal bool HasOtherForwardRules(NftTable own)
     {
         string ownChains = Read(own) ?? "";
-        return FirewallTool.TryRun(ns, Tool, ["list", "chains"], "", out string text, out _) && CountForward(text) > CountForward(ownChains);
+        return FirewallTool.TryRun(ns, Tool, ["list", "chains"], "", out string text, out _)
+            && CountForward(text) > CountForward(ownChains);
     }
 
     /// <summary>Checks whether any table has a chain with this name.</summary>
     internal bool HasChainOfAnyOwner(string name) =>
-        FirewallTool.TryRun(ns, Tool, ["list", "chains"], "", out string text, out _) && text.Contains($"chain {name} {{", StringComparison.Ordinal);
+        FirewallTool.TryRun(ns, Tool, ["list", "chains"], "", out string text, out _)
+        && text.Contains($"chain {name} {{", StringComparison.Ordinal);
 
     private static int CountForward(string text) => text.Split(" hook forward ").Length - 1;
 
     private static string ChainHeadersOf(string? listing)
     {
         string[] lines = listing?.Split('\n', StringSplitOptions.TrimEntries) ?? [];
-        return string.Concat(lines.Where(static l => l.StartsWith("chain ", StringComparison.Ordinal) || l.StartsWith("type ", StringComparison.Ordinal)));
+        return string.Concat(
+            lines.Where(static l => l.StartsWith("chain ", StringComparison.Ordinal) || l.StartsWith("type ", StringComparison.Ordinal))
+        );
     }
 }

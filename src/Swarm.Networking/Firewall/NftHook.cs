@@ -16,6 +16,9 @@ public readonly record struct NftHook(string Type, string Name, int Priority)
     internal string? Device { get; init; }
 
     /// <summary>The hook in the format of <c>nft</c>.</summary>
-    internal string Text => string.Create(
-        CultureInfo.InvariantCulture, $"type {Type} hook {Name} {(Device is null ? "" : $"device \"{Device}\" ")}priority {Priority}; policy accept;");
+    internal string Text =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"type {Type} hook {Name} {(Device is null ? "" : $"device \"{Device}\" ")}priority {Priority}; policy accept;"
+        );
 }

@@ -35,8 +35,13 @@ internal sealed class PacketLog : IDisposable
     {
         // The header has the family, the version, and the group in network byte order. By default, the kernel collects packets for a second.
         var request = new NetlinkBatch();
-        request.Begin(Configure).Header(BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness((uint)Group) : Group)
-            .Put(Command, Bind).Put(Mode, [0, 0, 0, 0, WithoutContent, 0]).Put(QueueLength, [0, 0, 0, 1]).End();
+        request
+            .Begin(Configure)
+            .Header(BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness((uint)Group) : Group)
+            .Put(Command, Bind)
+            .Put(Mode, [0, 0, 0, 0, WithoutContent, 0])
+            .Put(QueueLength, [0, 0, 0, 1])
+            .End();
         using NetlinkSocket netlink = ns.Run(static () => new NetlinkSocket(NetlinkProtocol.Netfilter));
         netlink.Execute(request, "receive logged packets");
         _socket = netlink.Detach();

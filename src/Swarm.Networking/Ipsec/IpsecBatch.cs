@@ -39,7 +39,10 @@ internal sealed class IpsecBatch
     {
         if (association is not { Key: not null, ReplayWindow: >= 0 and <= 4096, IcvBytes: 8 or 12 or 16 })
         {
-            throw new ArgumentException("it needs a key, a replay window of 0 to 4096, and an integrity check value of 8, 12 or 16 bytes", nameof(association));
+            throw new ArgumentException(
+                "it needs a key, a replay window of 0 to 4096, and an integrity check value of 8, 12 or 16 bytes",
+                nameof(association)
+            );
         }
 
         Begin(Message.NewAssociation, "add the security association", TextOf(association));
@@ -84,7 +87,8 @@ internal sealed class IpsecBatch
     /// <summary>Describes a change for an error message that starts with "cannot".</summary>
     /// <param name="index">The position of the change in this batch, from 0.</param>
     /// <returns>The operation and the object that it changes.</returns>
-    public (string Operation, string Target) Describe(int index) => (_changes[index].Operation, FormattableString.Invariant(_changes[index].Target));
+    public (string Operation, string Target) Describe(int index) =>
+        (_changes[index].Operation, FormattableString.Invariant(_changes[index].Target));
 
     /// <summary>Creates the error for a rejected change.</summary>
     internal NetlinkException ErrorOf(NetlinkFailure failure)

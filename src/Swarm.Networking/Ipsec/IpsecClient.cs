@@ -56,8 +56,8 @@ internal sealed class IpsecClient : IDisposable
     /// <summary>Gets the associations for ESP in transport mode, including those of other programs.</summary>
     /// <returns>The associations in the network namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<SecurityAssociationStatus> GetAssociations() => List<SecurityAssociationStatus>(
-        "list the security associations", IpsecWire.Message.GetAssociation, static (in message, list) =>
+    public IReadOnlyList<SecurityAssociationStatus> GetAssociations() =>
+        List<SecurityAssociationStatus>("list the security associations", IpsecWire.Message.GetAssociation, static (in message, list) =>
         {
             if (IpsecWire.ReadAssociation(message) is { } association)
             {
@@ -70,8 +70,8 @@ internal sealed class IpsecClient : IDisposable
     /// </summary>
     /// <returns>The policies in the network namespace, without policies of single sockets.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<IpsecPolicy> GetPolicies() => List<IpsecPolicy>(
-        "list the IPsec policies", IpsecWire.Message.GetPolicy, static (in message, list) =>
+    public IReadOnlyList<IpsecPolicy> GetPolicies() =>
+        List<IpsecPolicy>("list the IPsec policies", IpsecWire.Message.GetPolicy, static (in message, list) =>
         {
             if (IpsecWire.ReadPolicy(message) is { } policy)
             {

@@ -38,15 +38,17 @@ internal static class IpsecWire
     internal static void Put(NetlinkBatch batch, SecurityAssociation association)
     {
         ReadOnlySpan<byte> key = association.Key!.Bytes;
-        batch.Header(new AssociationInfo
-        {
-            Id = new AssociationId(AddressOf(association.Destination), BigEndian(association.Spi), Esp),
-            Source = AddressOf(association.Source),
-            Limits = Lifetime.Endless,
-            RequestId = association.RequestId,
-            Family = LinkWire.FamilyOf(association.Destination),
-            Mode = Transport,
-        });
+        batch.Header(
+            new AssociationInfo
+            {
+                Id = new AssociationId(AddressOf(association.Destination), BigEndian(association.Spi), Esp),
+                Source = AddressOf(association.Source),
+                Limits = Lifetime.Endless,
+                RequestId = association.RequestId,
+                Family = LinkWire.FamilyOf(association.Destination),
+                Mode = Transport,
+            }
+        );
 
         // struct xfrm_algo_aead contains a name of 64 bytes, two lengths in bits, and the key.
         Span<byte> aead = stackalloc byte[64 + 8 + key.Length];
@@ -69,34 +71,45 @@ internal static class IpsecWire
 
     internal static void PutId(NetlinkBatch batch, SecurityAssociation association)
     {
-        batch.Header(new AssociationKey(
-            AddressOf(association.Destination), BigEndian(association.Spi), LinkWire.FamilyOf(association.Destination), Esp));
+        batch.Header(
+            new AssociationKey(
+                AddressOf(association.Destination),
+                BigEndian(association.Spi),
+                LinkWire.FamilyOf(association.Destination),
+                Esp
+            )
+        );
         PutMark(batch, association.Mark);
     }
 
     internal static void Put(NetlinkBatch batch, IpsecPolicy policy)
     {
-        batch.Header(new PolicyInfo
-        {
-            Selector = SelectorOf(policy),
-            Limits = Lifetime.Endless,
-            Priority = policy.Priority,
-            Direction = (byte)policy.Direction,
-            Action = policy.Blocks ? Block : (byte)0,
-        });
+        batch.Header(
+            new PolicyInfo
+            {
+                Selector = SelectorOf(policy),
+                Limits = Lifetime.Endless,
+                Priority = policy.Priority,
+                Direction = (byte)policy.Direction,
+                Action = policy.Blocks ? Block : (byte)0,
+            }
+        );
         if (policy.Template is { } template)
         {
-            batch.Put(TemplateAttribute, new Template
-            {
-                Id = new AssociationId(AddressOf(template.Destination), BigEndian(template.Spi), Esp),
-                Family = LinkWire.FamilyOf(template.Destination),
-                Source = AddressOf(template.Source),
-                RequestId = template.RequestId,
-                Mode = Transport,
-                AuthenticationAlgorithms = uint.MaxValue,
-                EncryptionAlgorithms = uint.MaxValue,
-                CompressionAlgorithms = uint.MaxValue,
-            });
+            batch.Put(
+                TemplateAttribute,
+                new Template
+                {
+                    Id = new AssociationId(AddressOf(template.Destination), BigEndian(template.Spi), Esp),
+                    Family = LinkWire.FamilyOf(template.Destination),
+                    Source = AddressOf(template.Source),
+                    RequestId = template.RequestId,
+                    Mode = Transport,
+                    AuthenticationAlgorithms = uint.MaxValue,
+                    EncryptionAlgorithms = uint.MaxValue,
+                    CompressionAlgorithms = uint.MaxValue,
+                }
+            );
         }
 
         PutMark(batch, policy.Mark);
@@ -140,13 +153,25 @@ internal static class IpsecWire
         }
 
         var association = new SecurityAssociation(
-            AddressOf(info.Source, info.Family), AddressOf(info.Id.Destination, info.Family), BigEndian(info.Id.Spi), info.RequestId, key)
+            AddressOf(info.Source, info.Family),
+            AddressOf(info.Id.Destination, info.Family),
+            BigEndian(info.Id.Spi),
+            info.RequestId,
+            key
+        )
         {
             IcvBytes = checkBytes,
             ReplayWindow = (int)window,
             Mark = mark,
         };
-        return new SecurityAssociationStatus(association, info.Usage.Packets, info.Usage.Bytes, sequence, info.Errors.Forged, info.Errors.Replayed);
+        return new SecurityAssociationStatus(
+            association,
+            info.Usage.Packets,
+            info.Usage.Bytes,
+            sequence,
+            info.Errors.Forged,
+            info.Errors.Replayed
+        );
     }
 
     internal static IpsecPolicy? ReadPolicy(in NetlinkMessage message)
@@ -166,7 +191,11 @@ internal static class IpsecWire
             {
                 Template read = attribute.Read<Template>();
                 template = new IpsecTemplate(
-                    AddressOf(read.Source, read.Family), AddressOf(read.Id.Destination, read.Family), read.RequestId, BigEndian(read.Id.Spi));
+                    AddressOf(read.Source, read.Family),
+                    AddressOf(read.Id.Destination, read.Family),
+                    read.RequestId,
+                    BigEndian(read.Id.Spi)
+                );
             }
             else if (attribute.Type == MarkAttribute)
             {
@@ -178,7 +207,8 @@ internal static class IpsecWire
         return new IpsecPolicy(
             (IpsecDirection)info.Direction,
             NetworkOf(selector.Source, selector.SourceLength, selector.Family),
-            NetworkOf(selector.Destination, selector.DestinationLength, selector.Family))
+            NetworkOf(selector.Destination, selector.DestinationLength, selector.Family)
+        )
         {
             Protocol = (ProtocolType)selector.Protocol,
             SourcePort = BigEndian(selector.SourcePort),
@@ -199,19 +229,21 @@ internal static class IpsecWire
         }
     }
 
-    private static Selector SelectorOf(IpsecPolicy policy) => new(
-        AddressOf(policy.Destination.BaseAddress),
-        AddressOf(policy.Source.BaseAddress),
-        BigEndian(policy.DestinationPort),
-        policy.DestinationPort == 0 ? (ushort)0 : ushort.MaxValue,
-        BigEndian(policy.SourcePort),
-        policy.SourcePort == 0 ? (ushort)0 : BigEndian(policy.SourcePortMask),
-        LinkWire.FamilyOf(policy.Destination.BaseAddress),
-        (byte)policy.Destination.PrefixLength,
-        (byte)policy.Source.PrefixLength,
-        (byte)policy.Protocol,
-        0,
-        0);
+    private static Selector SelectorOf(IpsecPolicy policy) =>
+        new(
+            AddressOf(policy.Destination.BaseAddress),
+            AddressOf(policy.Source.BaseAddress),
+            BigEndian(policy.DestinationPort),
+            policy.DestinationPort == 0 ? (ushort)0 : ushort.MaxValue,
+            BigEndian(policy.SourcePort),
+            policy.SourcePort == 0 ? (ushort)0 : BigEndian(policy.SourcePortMask),
+            LinkWire.FamilyOf(policy.Destination.BaseAddress),
+            (byte)policy.Destination.PrefixLength,
+            (byte)policy.Source.PrefixLength,
+            (byte)policy.Protocol,
+            0,
+            0
+        );
 
     private static Address AddressOf(IPAddress address)
     {
@@ -259,7 +291,8 @@ internal static class IpsecWire
         byte SourceLength,
         byte Protocol,
         int Link,
-        uint User);
+        uint User
+    );
 
     /// <summary><c>struct xfrm_id</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
@@ -272,7 +305,15 @@ internal static class IpsecWire
     /// <summary><c>struct xfrm_lifetime_cfg</c>: the limits for a warning and for the end of an association.</summary>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Lifetime(
-        ulong BytesSoft, ulong BytesHard, ulong PacketsSoft, ulong PacketsHard, ulong AddedSoft, ulong AddedHard, ulong UsedSoft, ulong UsedHard)
+        ulong BytesSoft,
+        ulong BytesHard,
+        ulong PacketsSoft,
+        ulong PacketsHard,
+        ulong AddedSoft,
+        ulong AddedHard,
+        ulong UsedSoft,
+        ulong UsedHard
+    )
     {
         internal static Lifetime Endless => new(ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, 0, 0, 0, 0);
     }
@@ -299,7 +340,8 @@ internal static class IpsecWire
         ushort Family,
         byte Mode,
         byte ReplayWindow,
-        byte Flags);
+        byte Flags
+    );
 
     /// <summary><c>struct xfrm_replay_state_esn</c>, without the bitmap.</summary>
     [StructLayout(LayoutKind.Sequential)]
@@ -308,7 +350,16 @@ internal static class IpsecWire
     /// <summary><c>struct xfrm_userpolicy_info</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct PolicyInfo(
-        Selector Selector, Lifetime Limits, Use Usage, uint Priority, uint Index, byte Direction, byte Action, byte Flags, byte Share);
+        Selector Selector,
+        Lifetime Limits,
+        Use Usage,
+        uint Priority,
+        uint Index,
+        byte Direction,
+        byte Action,
+        byte Flags,
+        byte Share
+    );
 
     /// <summary><c>struct xfrm_userpolicy_id</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
@@ -326,5 +377,6 @@ internal static class IpsecWire
         byte Optional,
         uint AuthenticationAlgorithms,
         uint EncryptionAlgorithms,
-        uint CompressionAlgorithms);
+        uint CompressionAlgorithms
+    );
 }

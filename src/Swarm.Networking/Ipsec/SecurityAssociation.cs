@@ -46,7 +46,13 @@ internal sealed record SecurityAssociation(IPAddress Source, IPAddress Destinati
 /// </param>
 /// <param name="Replayed">The number of packets that were rejected because they were too old or duplicates.</param>
 internal sealed record SecurityAssociationStatus(
-    SecurityAssociation Association, ulong Packets, ulong Bytes, uint Sequence, uint IntegrityFailures, uint Replayed);
+    SecurityAssociation Association,
+    ulong Packets,
+    ulong Bytes,
+    uint Sequence,
+    uint IntegrityFailures,
+    uint Replayed
+);
 
 /// <summary>
 /// A key for AES-GCM in ESP (RFC 4106), for encryption and authentication. Two keys are equal if their bytes are equal.
@@ -90,5 +96,7 @@ internal sealed class EspKey : IEquatable<EspKey>
 
     /// <summary>Reads a key from the kernel. Returns null if all bytes are 0, because a locked-down kernel does not return keys.</summary>
     internal static EspKey? Read(ReadOnlySpan<byte> bytes) =>
-        bytes.Length is 16 + SaltBytes or 24 + SaltBytes or 32 + SaltBytes && bytes.ContainsAnyExcept((byte)0) ? new EspKey(bytes.ToArray()) : null;
+        bytes.Length is 16 + SaltBytes or 24 + SaltBytes or 32 + SaltBytes && bytes.ContainsAnyExcept((byte)0)
+            ? new EspKey(bytes.ToArray())
+            : null;
 }

@@ -99,7 +99,10 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
                 foreach ((IPAddress from, IPAddress to) in new[] { (Host, peer), (peer, Host) })
                 {
                     uint spi = GetSpi(from, to, key.Tag);
-                    all.TryAdd((to, spi), new SecurityAssociation(from, to, spi, RequestId, new EspKey(key.Value.Span, spi)) { IcvBytes = 8 });
+                    all.TryAdd(
+                        (to, spi),
+                        new SecurityAssociation(from, to, spi, RequestId, new EspKey(key.Value.Span, spi)) { IcvBytes = 8 }
+                    );
                 }
             }
         }
@@ -124,14 +127,16 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         IEnumerable<IPAddress> peers = Keys.Count == 0 ? [] : Peers.Distinct();
         return
         [
-            .. peers.Select(peer => rest with
-            {
-                Source = new IPNetwork(Host, bits),
-                Destination = new IPNetwork(peer, bits),
-                Priority = 1,
-                Template = new IpsecTemplate(Host, peer, RequestId, GetSpi(Host, peer, Keys[0].Tag)),
-                Blocks = false,
-            }),
+            .. peers.Select(peer =>
+                rest with
+                {
+                    Source = new IPNetwork(Host, bits),
+                    Destination = new IPNetwork(peer, bits),
+                    Priority = 1,
+                    Template = new IpsecTemplate(Host, peer, RequestId, GetSpi(Host, peer, Keys[0].Tag)),
+                    Blocks = false,
+                }
+            ),
             rest,
         ];
     }
@@ -148,14 +153,23 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         // be in the second fragment. Any condition about the connection lets the kernel join the fragments first. This one is always true.
         bool isIPv6 = Host.AddressFamily == AddressFamily.InterNetworkV6;
         string joined = isIPv6 ? "ct state invalid,established,related,new,untracked " : "";
-        return new NftTable(isIPv6 ? NftFamily.IPv6 : NftFamily.IPv4, name,
-        [
-            new NftChain("input",
+        return new NftTable(
+            isIPv6 ? NftFamily.IPv6 : NftFamily.IPv4,
+            name,
             [
-                .. networks.Select(id => string.Create(
-                    CultureInfo.InvariantCulture, $"udp dport {Port} @th,96,24 {id} meta ipsec missing {joined}drop")),
-            ]) { Hook = new NftHook("filter", "input", 0) },
-        ]);
+                new NftChain(
+                    "input",
+                    [
+                        .. networks.Select(id =>
+                            string.Create(CultureInfo.InvariantCulture, $"udp dport {Port} @th,96,24 {id} meta ipsec missing {joined}drop")
+                        ),
+                    ]
+                )
+                {
+                    Hook = new NftHook("filter", "input", 0),
+                },
+            ]
+        );
     }
 
     /// <summary>
@@ -171,11 +185,21 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     public IptablesChain CreateFirewallChain(string prefix, IEnumerable<uint> networks)
     {
         string header = GetNetworkPosition(Host.AddressFamily == AddressFamily.InterNetworkV6);
-        return new IptablesChain("filter", prefix + "ESP-IN",
-        [
-            .. networks.Select(id => string.Create(
-                CultureInfo.InvariantCulture, $"-p udp -m udp --dport {Port} -m u32 --u32 {header}>>8={id} -m policy --dir in --pol none -j DROP")),
-        ]) { JumpFrom = "INPUT" };
+        return new IptablesChain(
+            "filter",
+            prefix + "ESP-IN",
+            [
+                .. networks.Select(id =>
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"-p udp -m udp --dport {Port} -m u32 --u32 {header}>>8={id} -m policy --dir in --pol none -j DROP"
+                    )
+                ),
+            ]
+        )
+        {
+            JumpFrom = "INPUT",
+        };
     }
 
     /// <summary>
@@ -219,7 +243,9 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         client.Apply(changes, failures);
 
         // If an association or policy no longer exists, its removal is not an error.
-        foreach (NetlinkFailure failure in failures.Where(f => !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy)))
+        foreach (
+            NetlinkFailure failure in failures.Where(f => !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy))
+        )
         {
             throw changes.ErrorOf(failure);
         }
@@ -231,7 +257,8 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         IReadOnlyList<SecurityAssociationStatus> associations,
         IReadOnlyList<SecurityAssociation> desiredAssociations,
         IReadOnlyList<IpsecPolicy> policies,
-        IReadOnlyList<IpsecPolicy> desiredPolicies)
+        IReadOnlyList<IpsecPolicy> desiredPolicies
+    )
     {
         var changes = new IpsecBatch();
         var present = associations.Where(a => a.Association.RequestId == RequestId).ToDictionary(static a => IdOf(a.Association));
@@ -247,8 +274,10 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
             }
         }
 
-        var own = policies.Where(p => p.Template?.RequestId == RequestId || (p.Blocks && p.SourcePort == FirstSourcePort && p.DestinationPort == Port))
-            .DistinctBy(static p => p.Identity).ToDictionary(static p => p.Identity);
+        var own = policies
+            .Where(p => p.Template?.RequestId == RequestId || (p.Blocks && p.SourcePort == FirstSourcePort && p.DestinationPort == Port))
+            .DistinctBy(static p => p.Identity)
+            .ToDictionary(static p => p.Identity);
         foreach (IpsecPolicy desired in desiredPolicies)
         {
             if (!own.Remove(desired.Identity, out IpsecPolicy? policy) || policy != desired)

@@ -63,7 +63,8 @@ public sealed class IpvsBatch
     /// <param name="service">The service.</param>
     /// <param name="destination">The destination. If it does not exist, the change fails (errno 2).</param>
     /// <returns>This batch.</returns>
-    public IpvsBatch Update(IpvsServiceKey service, IpvsDestination destination) => Put(IpvsWire.Command.SetDestination, service, destination);
+    public IpvsBatch Update(IpvsServiceKey service, IpvsDestination destination) =>
+        Put(IpvsWire.Command.SetDestination, service, destination);
 
     /// <summary>
     /// Removes a destination. Its open connections then get no more responses. To avoid this, set the weight to 0 and wait some time before
@@ -74,7 +75,8 @@ public sealed class IpvsBatch
     /// The destination. Only its address and port are used. If it does not exist, the change fails (errno 2).
     /// </param>
     /// <returns>This batch.</returns>
-    public IpvsBatch Remove(IpvsServiceKey service, IpvsDestination destination) => Put(IpvsWire.Command.DeleteDestination, service, destination);
+    public IpvsBatch Remove(IpvsServiceKey service, IpvsDestination destination) =>
+        Put(IpvsWire.Command.DeleteDestination, service, destination);
 
     /// <summary>Describes a change for an error message that starts with "cannot".</summary>
     /// <param name="index">The position of the change in this batch, from 0.</param>
@@ -116,7 +118,10 @@ public sealed class IpvsBatch
     {
         if (service == default)
         {
-            throw new ArgumentException("The service key is empty. Create a key with IpvsServiceKey.ByAddress or IpvsServiceKey.ByMark.", nameof(service));
+            throw new ArgumentException(
+                "The service key is empty. Create a key with IpvsServiceKey.ByAddress or IpvsServiceKey.ByMark.",
+                nameof(service)
+            );
         }
 
         _changes.Add(new Change(command, service, destination));

@@ -144,8 +144,8 @@ public sealed class IpvsClient : IDisposable
     /// <summary>Gets all services in the network namespace, including those of other programs.</summary>
     /// <returns>The services.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<IpvsServiceStatus> GetServices() => List<IpvsServiceStatus>(
-        "list the IPVS services", IpvsWire.Command.GetService, null, static (in message, list) =>
+    public IReadOnlyList<IpvsServiceStatus> GetServices() =>
+        List<IpvsServiceStatus>("list the IPVS services", IpvsWire.Command.GetService, null, static (in message, list) =>
         {
             if (IpvsWire.ReadService(message) is { } service)
             {
@@ -157,11 +157,13 @@ public sealed class IpvsClient : IDisposable
     /// <param name="service">The service.</param>
     /// <returns>The destinations. Empty if the service does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<IpvsDestinationStatus> GetDestinations(IpvsServiceKey service) => List<IpvsDestinationStatus>(
-        "list the destinations of an IPVS service",
-        IpvsWire.Command.GetDestination,
-        service,
-        service.Family == AddressFamily.InterNetworkV6 ? ReadDestinationV6 : ReadDestinationV4);
+    public IReadOnlyList<IpvsDestinationStatus> GetDestinations(IpvsServiceKey service) =>
+        List<IpvsDestinationStatus>(
+            "list the destinations of an IPVS service",
+            IpvsWire.Command.GetDestination,
+            service,
+            service.Family == AddressFamily.InterNetworkV6 ? ReadDestinationV6 : ReadDestinationV4
+        );
 
     /// <summary>Gets the destinations of many services. This is several times faster than a request for each service.</summary>
     /// <param name="services">The services. Services that do not exist are ignored.</param>
@@ -198,7 +200,9 @@ public sealed class IpvsClient : IDisposable
         uint[] values = Get(IpvsWire.Command.GetInfo, "read the version of IPVS", (ushort)IpvsWire.Info.ConnectionTableSize);
         uint version = values[(int)IpvsWire.Info.Version];
         return new IpvsInfo(
-            new Version((int)(version >> 16), (int)(version >> 8 & 0xff), (int)(version & 0xff)), (int)values[(int)IpvsWire.Info.ConnectionTableSize]);
+            new Version((int)(version >> 16), (int)(version >> 8 & 0xff), (int)(version & 0xff)),
+            (int)values[(int)IpvsWire.Info.ConnectionTableSize]
+        );
     }
 
     /// <summary>Gets the times after which connections without packets are deleted.</summary>
@@ -210,7 +214,8 @@ public sealed class IpvsClient : IDisposable
         return new IpvsTimeouts(
             TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutTcp]),
             TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutTcpFin]),
-            TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutUdp]));
+            TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutUdp])
+        );
     }
 
     /// <summary>
@@ -236,8 +241,10 @@ public sealed class IpvsClient : IDisposable
     /// </summary>
     /// <returns>The connections in the network namespace.</returns>
     /// <exception cref="NetlinkException">This process cannot enter the network namespace.</exception>
-    public IReadOnlyList<IpvsConnection> GetConnections() => _namespace.Run(static () =>
-        File.ReadLines("/proc/thread-self/net/ip_vs_conn").Select(IpvsConnection.Parse).OfType<IpvsConnection>().ToList());
+    public IReadOnlyList<IpvsConnection> GetConnections() =>
+        _namespace.Run(static () =>
+            File.ReadLines("/proc/thread-self/net/ip_vs_conn").Select(IpvsConnection.Parse).OfType<IpvsConnection>().ToList()
+        );
 
     /// <inheritdoc/>
     public void Dispose()

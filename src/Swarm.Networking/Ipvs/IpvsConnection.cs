@@ -12,13 +12,20 @@ namespace Swarm.Networking.Ipvs;
 /// <param name="State">The state, for example ESTABLISHED, FIN_WAIT or UDP.</param>
 /// <param name="Expires">The time until the connection is deleted if it has no more packets.</param>
 public sealed record IpvsConnection(
-    IpvsProtocol Protocol, IPEndPoint Client, IPEndPoint Service, IPEndPoint Destination, string State, TimeSpan Expires)
+    IpvsProtocol Protocol,
+    IPEndPoint Client,
+    IPEndPoint Service,
+    IPEndPoint Destination,
+    string State,
+    TimeSpan Expires
+)
 {
     // Example: "TCP C0A83202 9C40 0A000003 0050 0A000004 0050 ESTABLISHED 899". IPv6 addresses are in brackets in some kernel versions.
     internal static IpvsConnection? Parse(string line)
     {
         string[] part = line.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return part.Length >= 9
+        return
+            part.Length >= 9
             && Enum.TryParse(part[0], ignoreCase: true, out IpvsProtocol protocol)
             && EndPoint(part[1], part[2]) is { } client
             && EndPoint(part[3], part[4]) is { } service

@@ -8,4 +8,9 @@ namespace Swarm.Networking.Ipvs;
 /// <param name="PersistentConnections">The number of clients that stay with this destination because of persistence.</param>
 /// <param name="Statistics">The counters.</param>
 public readonly record struct IpvsDestinationStatus(
-    IpvsDestination Destination, uint ActiveConnections, uint InactiveConnections, uint PersistentConnections, IpvsStatistics Statistics);
+    IpvsDestination Destination,
+    uint ActiveConnections,
+    uint InactiveConnections,
+    uint PersistentConnections,
+    IpvsStatistics Statistics
+);

@@ -52,13 +52,18 @@ internal sealed class IpvsOptionSocket : IDisposable
                 return;
             }
 
-            list.Add((service, new IpvsDestination(new IPAddress(entry.Address), (ushort)IPAddress.NetworkToHostOrder((short)entry.Port))
-            {
-                Forwarding = (IpvsForwarding)(entry.Flags & IpvsWire.ForwardingMask),
-                Weight = entry.Weight,
-                UpperThreshold = entry.UpperThreshold,
-                LowerThreshold = entry.LowerThreshold,
-            }));
+            list.Add(
+                (
+                    service,
+                    new IpvsDestination(new IPAddress(entry.Address), (ushort)IPAddress.NetworkToHostOrder((short)entry.Port))
+                    {
+                        Forwarding = (IpvsForwarding)(entry.Flags & IpvsWire.ForwardingMask),
+                        Weight = entry.Weight,
+                        UpperThreshold = entry.UpperThreshold,
+                        LowerThreshold = entry.LowerThreshold,
+                    }
+                )
+            );
             entry = default;
         }
     }
@@ -84,7 +89,9 @@ internal sealed class IpvsOptionSocket : IDisposable
         if (LibC.getsockopt(_socket, LevelIP, GetDestinations, ref _buffer[0], ref length) < 0)
         {
             int error = Marshal.GetLastPInvokeError();
-            return error == Linux.ESRCH ? default : throw new NetlinkException(error, "list the destinations of an IPVS service", service.ToString());
+            return error == Linux.ESRCH
+                ? default
+                : throw new NetlinkException(error, "list the destinations of an IPVS service", service.ToString());
         }
 
         return MemoryMarshal.Cast<byte, Entry>(entries);

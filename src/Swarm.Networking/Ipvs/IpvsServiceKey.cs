@@ -49,11 +49,16 @@ public readonly record struct IpvsServiceKey
         ArgumentOutOfRangeException.ThrowIfZero(mark);
         return family is AddressFamily.InterNetwork or AddressFamily.InterNetworkV6
             ? new(family, mark, IpvsProtocol.Any, null, 0)
-            : throw new ArgumentOutOfRangeException(nameof(family), family, "IPVS supports only IPv4 and IPv6: use InterNetwork or InterNetworkV6.");
+            : throw new ArgumentOutOfRangeException(
+                nameof(family),
+                family,
+                "IPVS supports only IPv4 and IPv6: use InterNetwork or InterNetworkV6."
+            );
     }
 
     /// <inheritdoc/>
-    public override string ToString() => Address is null
-        ? $"mark {Mark}{(Family == AddressFamily.InterNetworkV6 ? " (IPv6)" : "")}"
-        : $"{Protocol.ToString().ToLowerInvariant()} {new IPEndPoint(Address, Port)}";
+    public override string ToString() =>
+        Address is null
+            ? $"mark {Mark}{(Family == AddressFamily.InterNetworkV6 ? " (IPv6)" : "")}"
+            : $"{Protocol.ToString().ToLowerInvariant()} {new IPEndPoint(Address, Port)}";
 }

@@ -28,4 +28,5 @@ public readonly record struct IpvsStatistics(
     ulong PacketsInPerSecond,
     ulong PacketsOutPerSecond,
     ulong BytesInPerSecond,
-    ulong BytesOutPerSecond);
+    ulong BytesOutPerSecond
+);

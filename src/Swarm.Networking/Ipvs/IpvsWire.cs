@@ -95,7 +95,8 @@ internal static class IpvsWire
         PutKey(batch, service.Key);
         uint persistence = (uint)service.Persistence.TotalSeconds;
         uint flags = (uint)service.Options | (persistence > 0 ? Persistent : 0);
-        batch.Put((ushort)Service.Scheduler, service.Scheduler)
+        batch
+            .Put((ushort)Service.Scheduler, service.Scheduler)
             .Put((ushort)Service.Flags, new FlagsAndMask(flags, uint.MaxValue))
             .Put((ushort)Service.Timeout, persistence)
             .Put((ushort)Service.Netmask, Netmask(service));
@@ -114,11 +115,13 @@ internal static class IpvsWire
     {
         int nest = batch.BeginNest((ushort)Top.Destination);
         PutAddress(batch, (ushort)Destination.Address, destination.Address);
-        batch.PutBigEndian((ushort)Destination.Port, destination.Port)
+        batch
+            .PutBigEndian((ushort)Destination.Port, destination.Port)
             .Put((ushort)Destination.Family, FamilyOf(destination.Address.AddressFamily));
         if (includeSettings)
         {
-            batch.Put((ushort)Destination.Forwarding, (uint)destination.Forwarding)
+            batch
+                .Put((ushort)Destination.Forwarding, (uint)destination.Forwarding)
                 .Put((ushort)Destination.Weight, destination.Weight)
                 .Put((ushort)Destination.UpperThreshold, destination.UpperThreshold)
                 .Put((ushort)Destination.LowerThreshold, destination.LowerThreshold);
@@ -172,18 +175,41 @@ internal static class IpvsWire
         {
             switch ((Service)attribute.Type)
             {
-                case Service.Family: family = attribute.Read<ushort>(); break;
-                case Service.Protocol: protocol = (IpvsProtocol)attribute.Read<ushort>(); break;
-                case Service.Address: address = attribute.Value; break;
-                case Service.Port: port = attribute.BigEndian; break;
-                case Service.Mark: mark = attribute.Read<uint>(); break;
-                case Service.Scheduler: scheduler = Intern(attribute.Text); break;
-                case Service.Flags: flags = attribute.Read<FlagsAndMask>().Flags; break;
-                case Service.Timeout: timeout = attribute.Read<uint>(); break;
-                case Service.Netmask: netmask = attribute.Read<uint>(); break;
-                case Service.PersistenceEngine: engine = attribute.Text; break;
-                case Service.Statistics: statistics = ReadStatistics(attribute.Nested); break;
-                default: break;
+                case Service.Family:
+                    family = attribute.Read<ushort>();
+                    break;
+                case Service.Protocol:
+                    protocol = (IpvsProtocol)attribute.Read<ushort>();
+                    break;
+                case Service.Address:
+                    address = attribute.Value;
+                    break;
+                case Service.Port:
+                    port = attribute.BigEndian;
+                    break;
+                case Service.Mark:
+                    mark = attribute.Read<uint>();
+                    break;
+                case Service.Scheduler:
+                    scheduler = Intern(attribute.Text);
+                    break;
+                case Service.Flags:
+                    flags = attribute.Read<FlagsAndMask>().Flags;
+                    break;
+                case Service.Timeout:
+                    timeout = attribute.Read<uint>();
+                    break;
+                case Service.Netmask:
+                    netmask = attribute.Read<uint>();
+                    break;
+                case Service.PersistenceEngine:
+                    engine = attribute.Text;
+                    break;
+                case Service.Statistics:
+                    statistics = ReadStatistics(attribute.Nested);
+                    break;
+                default:
+                    break;
             }
         }
 
@@ -212,7 +238,8 @@ internal static class IpvsWire
                 PersistencePrefix = isPersistent && bits < (family == FamilyV6 ? 128 : 32) ? bits : null,
                 PersistenceEngine = engine,
             },
-            statistics);
+            statistics
+        );
     }
 
     private static IpvsDestinationStatus? ReadDestination(NetlinkAttributes attributes, ushort family)
@@ -225,33 +252,59 @@ internal static class IpvsWire
         {
             switch ((Destination)attribute.Type)
             {
-                case Destination.Address: address = attribute.Value; break;
-                case Destination.Port: port = attribute.BigEndian; break;
-                case Destination.Forwarding: forwarding = attribute.Read<uint>(); break;
-                case Destination.Weight: weight = attribute.Read<int>(); break;
-                case Destination.UpperThreshold: upper = attribute.Read<uint>(); break;
-                case Destination.LowerThreshold: lower = attribute.Read<uint>(); break;
-                case Destination.Active: active = attribute.Read<uint>(); break;
-                case Destination.Inactive: inactive = attribute.Read<uint>(); break;
-                case Destination.Persistent: persistent = attribute.Read<uint>(); break;
-                case Destination.Family: family = attribute.Read<ushort>(); break;
-                case Destination.Statistics: statistics = ReadStatistics(attribute.Nested); break;
-                default: break;
+                case Destination.Address:
+                    address = attribute.Value;
+                    break;
+                case Destination.Port:
+                    port = attribute.BigEndian;
+                    break;
+                case Destination.Forwarding:
+                    forwarding = attribute.Read<uint>();
+                    break;
+                case Destination.Weight:
+                    weight = attribute.Read<int>();
+                    break;
+                case Destination.UpperThreshold:
+                    upper = attribute.Read<uint>();
+                    break;
+                case Destination.LowerThreshold:
+                    lower = attribute.Read<uint>();
+                    break;
+                case Destination.Active:
+                    active = attribute.Read<uint>();
+                    break;
+                case Destination.Inactive:
+                    inactive = attribute.Read<uint>();
+                    break;
+                case Destination.Persistent:
+                    persistent = attribute.Read<uint>();
+                    break;
+                case Destination.Family:
+                    family = attribute.Read<ushort>();
+                    break;
+                case Destination.Statistics:
+                    statistics = ReadStatistics(attribute.Nested);
+                    break;
+                default:
+                    break;
             }
         }
 
-        return ReadAddress(address, family) is not { } at ? null : new IpvsDestinationStatus(
-            new IpvsDestination(at, port)
-            {
-                Forwarding = (IpvsForwarding)(forwarding & ForwardingMask),
-                Weight = weight,
-                UpperThreshold = upper,
-                LowerThreshold = lower,
-            },
-            active,
-            inactive,
-            persistent,
-            statistics);
+        return ReadAddress(address, family) is not { } at
+            ? null
+            : new IpvsDestinationStatus(
+                new IpvsDestination(at, port)
+                {
+                    Forwarding = (IpvsForwarding)(forwarding & ForwardingMask),
+                    Weight = weight,
+                    UpperThreshold = upper,
+                    LowerThreshold = lower,
+                },
+                active,
+                inactive,
+                persistent,
+                statistics
+            );
     }
 
     // The attribute types of the counters start at 1 and have the same order as the fields of IpvsStatistics.
@@ -291,12 +344,13 @@ internal static class IpvsWire
         batch.Put(type, bytes[..length]);
     }
 
-    private static IPAddress? ReadAddress(ReadOnlySpan<byte> bytes, ushort family) => family switch
-    {
-        FamilyV4 when bytes.Length >= 4 => new IPAddress(bytes[..4]),
-        FamilyV6 when bytes.Length >= 16 => new IPAddress(bytes[..16]),
-        _ => null,
-    };
+    private static IPAddress? ReadAddress(ReadOnlySpan<byte> bytes, ushort family) =>
+        family switch
+        {
+            FamilyV4 when bytes.Length >= 4 => new IPAddress(bytes[..4]),
+            FamilyV6 when bytes.Length >= 16 => new IPAddress(bytes[..16]),
+            _ => null,
+        };
 
     // For IPv4, the kernel uses a mask in network byte order. For IPv6, it uses the number of bits.
     private static uint Netmask(IpvsService service)

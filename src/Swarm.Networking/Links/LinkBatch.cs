@@ -73,7 +73,8 @@ internal sealed class LinkBatch
 
     /// <summary>Removes an address from a link.</summary>
     /// <param name="address">The address. If the link does not have it, the change fails (errno 99).</param>
-    public LinkBatch RemoveAddress(LinkAddress address) => PutAddress(Message.DeleteAddress, NetlinkFlags.None, "remove the address", address);
+    public LinkBatch RemoveAddress(LinkAddress address) =>
+        PutAddress(Message.DeleteAddress, NetlinkFlags.None, "remove the address", address);
 
     /// <summary>Adds a route to the main table.</summary>
     /// <param name="route">The route. If there is already a route to the same destination, the change fails (errno 17).</param>
@@ -88,7 +89,8 @@ internal sealed class LinkBatch
 
     /// <summary>Removes the entry with the link address of an IP address.</summary>
     /// <param name="neighbour">The entry. If it does not exist, the change fails (errno 2).</param>
-    public LinkBatch RemoveNeighbour(Neighbour neighbour) => PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbour", neighbour);
+    public LinkBatch RemoveNeighbour(Neighbour neighbour) =>
+        PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbour", neighbour);
 
     /// <summary>Sets the host that a VXLAN link sends frames for a link address to. Replaces an existing entry.</summary>
     public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbour, Put, "set the forwarding entry", entry);
@@ -104,7 +106,12 @@ internal sealed class LinkBatch
     public (string Operation, string Target) Describe(int index) => (_changes[index].Operation, _changes[index].Target.ToString() ?? "");
 
     private static LinkHeader HeaderOf(int link, LinkSettings? settings) =>
-        new() { Index = link, Flags = settings?.IsUp == true ? Up : 0, Change = settings?.IsUp is null ? 0 : Up };
+        new()
+        {
+            Index = link,
+            Flags = settings?.IsUp == true ? Up : 0,
+            Change = settings?.IsUp is null ? 0 : Up,
+        };
 
     private static byte[] Bytes(IPAddress address) => address.GetAddressBytes();
 
@@ -151,7 +158,9 @@ internal sealed class LinkBatch
     {
         IPAddress destination = route.Destination.BaseAddress;
         byte length = (byte)route.Destination.PrefixLength;
-        byte scope = (byte)(route.Gateway is null && destination.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? LinkScope : 0);
+        byte scope = (byte)(
+            route.Gateway is null && destination.AddressFamily == System.Net.Sockets.AddressFamily.InterNetwork ? LinkScope : 0
+        );
         Begin(type, flags, operation, route)
             .Header(new RouteHeader(FamilyOf(destination), length, 0, 0, MainTable, Static, scope, Unicast, 0));
         if (length > 0)

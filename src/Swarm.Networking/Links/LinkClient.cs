@@ -55,8 +55,10 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Gets all links.</summary>
     /// <returns>The links in the network namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<Link> GetLinks() => List<Link, LinkWire.LinkHeader>(
-        "list the links", LinkWire.Message.GetLink, default, static (in message, list) => Add(list, LinkWire.ReadLink(message)));
+    public IReadOnlyList<Link> GetLinks() =>
+        List<Link, LinkWire.LinkHeader>("list the links", LinkWire.Message.GetLink, default, static (in message, list) =>
+            Add(list, LinkWire.ReadLink(message))
+        );
 
     /// <summary>Finds a link by its name.</summary>
     /// <returns>The link. Null if it does not exist.</returns>
@@ -66,28 +68,39 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Gets the IP addresses of all links.</summary>
     /// <returns>The IPv4 and IPv6 addresses.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<LinkAddress> GetAddresses() => List<LinkAddress, LinkWire.AddressHeader>(
-        "list the addresses", LinkWire.Message.GetAddress, default, static (in message, list) => Add(list, LinkWire.ReadAddress(message)));
+    public IReadOnlyList<LinkAddress> GetAddresses() =>
+        List<LinkAddress, LinkWire.AddressHeader>("list the addresses", LinkWire.Message.GetAddress, default, static (in message, list) =>
+            Add(list, LinkWire.ReadAddress(message))
+        );
 
     /// <summary>Gets the unicast routes of the main table.</summary>
     /// <returns>The IPv4 and IPv6 routes.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<Route> GetRoutes() => List<Route, LinkWire.RouteHeader>(
-        "list the routes", LinkWire.Message.GetRoute, default, static (in message, list) => Add(list, LinkWire.ReadRoute(message)));
+    public IReadOnlyList<Route> GetRoutes() =>
+        List<Route, LinkWire.RouteHeader>("list the routes", LinkWire.Message.GetRoute, default, static (in message, list) =>
+            Add(list, LinkWire.ReadRoute(message))
+        );
 
     /// <summary>Gets the permanent neighbour entries, which assign link addresses to IP addresses.</summary>
     /// <returns>The entries of all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<Neighbour> GetNeighbours() => List<Neighbour, LinkWire.NeighbourHeader>(
-        "list the neighbours", LinkWire.Message.GetNeighbour, default, static (in message, list) => Add(list, LinkWire.ReadNeighbour(message)));
+    public IReadOnlyList<Neighbour> GetNeighbours() =>
+        List<Neighbour, LinkWire.NeighbourHeader>(
+            "list the neighbours",
+            LinkWire.Message.GetNeighbour,
+            default,
+            static (in message, list) => Add(list, LinkWire.ReadNeighbour(message))
+        );
 
     /// <summary>Gets the permanent forwarding entries of VXLAN links.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<FdbEntry> GetFdbEntries() => List<FdbEntry, LinkWire.NeighbourHeader>(
-        "list the forwarding entries",
-        LinkWire.Message.GetNeighbour,
-        new LinkWire.NeighbourHeader { Family = LinkWire.Bridge },
-        static (in message, list) => Add(list, LinkWire.ReadFdbEntry(message)));
+    public IReadOnlyList<FdbEntry> GetFdbEntries() =>
+        List<FdbEntry, LinkWire.NeighbourHeader>(
+            "list the forwarding entries",
+            LinkWire.Message.GetNeighbour,
+            new LinkWire.NeighbourHeader { Family = LinkWire.Bridge },
+            static (in message, list) => Add(list, LinkWire.ReadFdbEntry(message))
+        );
 
     public void Dispose() => _socket.Dispose();
 

@@ -150,7 +150,10 @@ internal sealed record VxlanLink(uint NetworkId) : LinkKind("vxlan")
         batch.Put(Id, NetworkId).PutBigEndian(UdpPort, Port).Put(Learning, (byte)0).Put(Proxy, (byte)1);
         if (EndOfSourcePorts > 0)
         {
-            batch.Put(PortRange, [(byte)(FirstSourcePort >> 8), (byte)FirstSourcePort, (byte)(EndOfSourcePorts >> 8), (byte)EndOfSourcePorts]);
+            batch.Put(
+                PortRange,
+                [(byte)(FirstSourcePort >> 8), (byte)FirstSourcePort, (byte)(EndOfSourcePorts >> 8), (byte)EndOfSourcePorts]
+            );
         }
 
         if (LocalAddress is { } local)

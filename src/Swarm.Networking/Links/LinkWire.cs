@@ -63,7 +63,8 @@ internal static class LinkWire
 
     internal static byte FamilyOf(IPAddress address) => (byte)(address.AddressFamily == AddressFamily.InterNetworkV6 ? 10 : 2);
 
-    internal static IPAddress? AddressOf(in NetlinkAttribute attribute) => attribute.Value.Length is 4 or 16 ? new IPAddress(attribute.Value) : null;
+    internal static IPAddress? AddressOf(in NetlinkAttribute attribute) =>
+        attribute.Value.Length is 4 or 16 ? new IPAddress(attribute.Value) : null;
 
     internal static Link? ReadLink(in NetlinkMessage message)
     {
@@ -73,18 +74,39 @@ internal static class LinkWire
         }
 
         LinkHeader header = message.Read<LinkHeader>(out NetlinkAttributes attributes);
-        (string name, string kind, int mtu, int master, int group, PhysicalAddress? address, VxlanLink? tunnel) = ("", "", 0, 0, 0, null, null);
+        (string name, string kind, int mtu, int master, int group, PhysicalAddress? address, VxlanLink? tunnel) = (
+            "",
+            "",
+            0,
+            0,
+            0,
+            null,
+            null
+        );
         foreach (NetlinkAttribute attribute in attributes)
         {
             switch (attribute.Type)
             {
-                case Name: name = attribute.Text; break;
-                case Mtu: mtu = attribute.Read<int>(); break;
-                case Master: master = attribute.Read<int>(); break;
-                case HardwareAddress: address = attribute.Value.Length == 6 ? new PhysicalAddress(attribute.Value.ToArray()) : null; break;
-                case Group: group = attribute.Read<int>(); break;
-                case Info: kind = KindOf(attribute.Nested, out tunnel); break;
-                default: break;
+                case Name:
+                    name = attribute.Text;
+                    break;
+                case Mtu:
+                    mtu = attribute.Read<int>();
+                    break;
+                case Master:
+                    master = attribute.Read<int>();
+                    break;
+                case HardwareAddress:
+                    address = attribute.Value.Length == 6 ? new PhysicalAddress(attribute.Value.ToArray()) : null;
+                    break;
+                case Group:
+                    group = attribute.Read<int>();
+                    break;
+                case Info:
+                    kind = KindOf(attribute.Nested, out tunnel);
+                    break;
+                default:
+                    break;
             }
         }
 
@@ -95,7 +117,8 @@ internal static class LinkWire
     {
         AddressHeader header = message.Read<AddressHeader>(out NetlinkAttributes attributes);
         return message.Type == (ushort)Message.NewAddress && Find(attributes, AddressLocal, AddressOfPeer) is { } address
-            ? new LinkAddress(header.Link, address, header.PrefixLength) : null;
+            ? new LinkAddress(header.Link, address, header.PrefixLength)
+            : null;
     }
 
     internal static Route? ReadRoute(in NetlinkMessage message)
@@ -112,10 +135,17 @@ internal static class LinkWire
         {
             switch (attribute.Type)
             {
-                case RouteDestination: destination = AddressOf(attribute) ?? any; break;
-                case RouteGateway: gateway = AddressOf(attribute); break;
-                case RouteLink: link = attribute.Read<int>(); break;
-                default: break;
+                case RouteDestination:
+                    destination = AddressOf(attribute) ?? any;
+                    break;
+                case RouteGateway:
+                    gateway = AddressOf(attribute);
+                    break;
+                case RouteLink:
+                    link = attribute.Read<int>();
+                    break;
+                default:
+                    break;
             }
         }
 
@@ -124,14 +154,23 @@ internal static class LinkWire
     }
 
     internal static Neighbour? ReadNeighbour(in NetlinkMessage message) =>
-        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress) && header.Family != Bridge
-            ? new Neighbour(header.Link, address!, linkAddress!) : null;
+        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
+        && header.Family != Bridge
+            ? new Neighbour(header.Link, address!, linkAddress!)
+            : null;
 
     internal static FdbEntry? ReadFdbEntry(in NetlinkMessage message) =>
-        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress) && header.Family == Bridge
-            ? new FdbEntry(header.Link, linkAddress!, address!) : null;
+        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
+        && header.Family == Bridge
+            ? new FdbEntry(header.Link, linkAddress!, address!)
+            : null;
 
-    private static bool ReadPermanent(in NetlinkMessage message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
+    private static bool ReadPermanent(
+        in NetlinkMessage message,
+        out NeighbourHeader header,
+        out IPAddress? address,
+        out PhysicalAddress? linkAddress
+    )
     {
         header = message.Read<NeighbourHeader>(out NetlinkAttributes attributes);
         (address, linkAddress) = (null, null);
@@ -147,7 +186,10 @@ internal static class LinkWire
             }
         }
 
-        return message.Type == (ushort)Message.NewNeighbour && (header.State & Permanent) != 0 && address is not null && linkAddress is not null;
+        return message.Type == (ushort)Message.NewNeighbour
+            && (header.State & Permanent) != 0
+            && address is not null
+            && linkAddress is not null;
     }
 
     // The kernel sends the type before the data of this type.
@@ -196,9 +238,26 @@ internal static class LinkWire
     /// <summary><c>struct rtmsg</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct RouteHeader(
-        byte Family, byte DestinationLength, byte SourceLength, byte Tos, byte Table, byte Protocol, byte Scope, byte Type, uint Flags);
+        byte Family,
+        byte DestinationLength,
+        byte SourceLength,
+        byte Tos,
+        byte Table,
+        byte Protocol,
+        byte Scope,
+        byte Type,
+        uint Flags
+    );
 
     /// <summary><c>struct ndmsg</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    internal readonly record struct NeighbourHeader(byte Family, byte Padding, ushort Padding2, int Link, ushort State, byte Flags, byte Type);
+    internal readonly record struct NeighbourHeader(
+        byte Family,
+        byte Padding,
+        ushort Padding2,
+        int Link,
+        ushort State,
+        byte Flags,
+        byte Type
+    );
 }

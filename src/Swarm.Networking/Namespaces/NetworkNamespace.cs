@@ -74,8 +74,10 @@ public sealed class NetworkNamespace : IDisposable
     /// <summary>Creates a namespace without a name. It contains only a loopback link, which is down.</summary>
     /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public static NetworkNamespace Create() => RunOnDedicatedThread(static () =>
-        LibC.unshare(Linux.CLONE_NEWNET) < 0 ? throw Failed("create a network namespace", "") : OpenCurrent());
+    public static NetworkNamespace Create() =>
+        RunOnDedicatedThread(static () =>
+            LibC.unshare(Linux.CLONE_NEWNET) < 0 ? throw Failed("create a network namespace", "") : OpenCurrent()
+        );
 
     /// <summary>Creates a namespace with a name. It exists until <see cref="Delete"/> is called.</summary>
     /// <param name="name">The name. It must be a valid file name.</param>
@@ -167,16 +169,18 @@ public sealed class NetworkNamespace : IDisposable
     public T Run<T>(Func<T> work)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return ReferenceEquals(_entered, this) ? work() : RunOnDedicatedThread(() =>
-        {
-            if (LibC.setns(_handle, Linux.CLONE_NEWNET) < 0)
+        return ReferenceEquals(_entered, this)
+            ? work()
+            : RunOnDedicatedThread(() =>
             {
-                throw Failed("enter the network namespace", "");
-            }
+                if (LibC.setns(_handle, Linux.CLONE_NEWNET) < 0)
+                {
+                    throw Failed("enter the network namespace", "");
+                }
 
-            _entered = this;
-            return work();
-        });
+                _entered = this;
+                return work();
+            });
     }
 
     /// <summary>Creates another handle of this namespace.</summary>
@@ -235,7 +239,9 @@ public sealed class NetworkNamespace : IDisposable
         name is { Length: > 0 and < 256 } and not ("." or "..") && !name.Contains('/')
             ? Path.Combine(Folder, name)
             : throw new ArgumentException(
-                $"'{name}' is not a valid name for a network namespace: use a file name without slashes, up to 255 characters", nameof(name));
+                $"'{name}' is not a valid name for a network namespace: use a file name without slashes, up to 255 characters",
+                nameof(name)
+            );
 
     // ip netns mounts this folder on itself when it creates its first namespace. If the folder already contained names, the mount would
     // hide them, and they could not be deleted any more. So the folder is mounted here, in the same way, before the first name is created.
@@ -248,10 +254,14 @@ public sealed class NetworkNamespace : IDisposable
             throw Failed("open the folder of network namespaces", Folder);
         }
 
-        if (LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
-            && (Marshal.GetLastPInvokeError() != Linux.EINVAL
+        if (
+            LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
+            && (
+                Marshal.GetLastPInvokeError() != Linux.EINVAL
                 || LibC.mount(Folder, Folder, "none", Linux.MS_BIND | Linux.MS_REC, 0) < 0
-                || LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0))
+                || LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
+            )
+        )
         {
             throw Failed("share the folder of network namespaces", Folder);
         }

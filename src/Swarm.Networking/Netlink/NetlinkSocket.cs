@@ -60,7 +60,7 @@ internal sealed class NetlinkSocket : IDisposable
     public void Execute(NetlinkBatch batch, ICollection<NetlinkFailure> failures)
     {
         batch.ThrowIfOpen();
-        for (int next = 0; next < batch.Count;)
+        for (int next = 0; next < batch.Count; )
         {
             int first = next;
             (next, uint sequence) = Send(batch, first);
@@ -178,7 +178,13 @@ internal sealed class NetlinkSocket : IDisposable
     }
 
     private bool Receive<TState>(
-        int first, uint sequence, int count, ICollection<NetlinkFailure> failures, TState state, NetlinkHandler<TState> handler)
+        int first,
+        uint sequence,
+        int count,
+        ICollection<NetlinkFailure> failures,
+        TState state,
+        NetlinkHandler<TState> handler
+    )
     {
         bool isComplete = true;
         while (true)

@@ -16,4 +16,11 @@ namespace Swarm.Networking.Overlays;
 /// The total number of connections. Without IPVS, this includes only connections that the kernel still tracks. For TCP, this is the case
 /// for a few minutes.
 /// </param>
-public sealed record BackendStatistics(string Network, string Service, string Backend, IPAddress Address, long ActiveConnections, long Connections);
+public sealed record BackendStatistics(
+    string Network,
+    string Service,
+    string Backend,
+    IPAddress Address,
+    long ActiveConnections,
+    long Connections
+);

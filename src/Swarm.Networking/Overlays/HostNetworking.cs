@@ -47,9 +47,11 @@ public sealed class HostNetworking : IAsyncDisposable
         _options = options ?? new HostNetworkingOptions();
         _options.Validate();
         Capabilities = NetworkingCapabilities.Probe();
-        Balancer = _options.Balancer ?? Capabilities.Balancer
+        Balancer = _options.Balancer
+            ?? Capabilities.Balancer
             ?? throw new NotSupportedException(
-                "No balancer is available: install nftables or iptables, on Debian with \"apt-get install nftables iptables\".");
+                "No balancer is available: install nftables or iptables, on Debian with \"apt-get install nftables iptables\"."
+            );
         if (!Capabilities.Has(Balancer))
         {
             throw new NotSupportedException($"This machine does not support the balancer {Balancer}. It supports: {Capabilities}.");
@@ -60,7 +62,9 @@ public sealed class HostNetworking : IAsyncDisposable
         IptablesBackend? ownRules = Capabilities.HasNftables && Balancer != BalancerKind.Iptables ? null : Capabilities.Iptables;
         _namespaces = new ManagedNamespaces(hasIpvs, Capabilities.Iptables, ownRules, _options.DrainTime);
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
-        _clientAddressProblem = new(() => ownRules is null && ClientAddressRules.AreSupported(hasIpvs) ? "" : "needs nftables and Linux 5.17 or later");
+        _clientAddressProblem = new(() =>
+            ownRules is null && ClientAddressRules.AreSupported(hasIpvs) ? "" : "needs nftables and Linux 5.17 or later"
+        );
         _ports = new PortReservations(_namespaces.Host);
         _forwarding = new IpForwardSetting(_namespaces);
         _onDemand = new OnDemandServices(_namespaces, ownRules);
@@ -175,8 +179,11 @@ public sealed class HostNetworking : IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             return
             [
-                .. (_desired?.Networks ?? []).SelectMany(n => _namespaces.Get(OverlayPlan.SandboxOf(_desired!.Owner, n)) is { } managed
-                    ? StatisticsReader.Read(n, managed.Kernel, Balancer == BalancerKind.Ipvs) : []),
+                .. (_desired?.Networks ?? []).SelectMany(n =>
+                    _namespaces.Get(OverlayPlan.SandboxOf(_desired!.Owner, n)) is { } managed
+                        ? StatisticsReader.Read(n, managed.Kernel, Balancer == BalancerKind.Ipvs)
+                        : []
+                ),
             ];
         }
     }
@@ -284,7 +291,10 @@ public sealed class HostNetworking : IAsyncDisposable
 
     private HostNetworks WithoutUnsupported(HostNetworks desired) =>
         desired.Networks.Any(static n => n.KeptAddresses is not null) && ClientAddressProblem.Length > 0
-            ? desired with { Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })] }
+            ? desired with
+            {
+                Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })],
+            }
             : desired;
 
     private void ThrowIfOtherOwner(HostNetworks desired)
@@ -292,7 +302,9 @@ public sealed class HostNetworking : IAsyncDisposable
         if (_desired is not null && _desired.Owner != desired.Owner)
         {
             throw new ArgumentException(
-                $"This instance manages the owner '{_desired.Owner}'. Create another instance for the owner '{desired.Owner}'.", nameof(desired));
+                $"This instance manages the owner '{_desired.Owner}'. Create another instance for the owner '{desired.Owner}'.",
+                nameof(desired)
+            );
         }
     }
 
@@ -303,7 +315,9 @@ public sealed class HostNetworking : IAsyncDisposable
         lock (_gate)
         {
             TimeSpan wait = _namespaces.NextRemoval is { } due ? due - _options.Time.GetUtcNow() : _options.RepairInterval;
-            return wait < TimeSpan.Zero ? TimeSpan.Zero : wait < _options.RepairInterval ? wait : _options.RepairInterval;
+            return wait < TimeSpan.Zero ? TimeSpan.Zero
+                : wait < _options.RepairInterval ? wait
+                : _options.RepairInterval;
         }
     }
 
@@ -336,7 +350,9 @@ public sealed class HostNetworking : IAsyncDisposable
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
         // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.
-        changes.AddRange(_namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures).Select(static r => $"{r}: remove the namespace"));
+        changes.AddRange(
+            _namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures).Select(static r => $"{r}: remove the namespace")
+        );
         HostNetworks safe = _encryption.Apply(desired, isRead, changes, failures);
         safe = _onDemand.Check(safe, isRead, failures);
         IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(_ports.Reserve(safe, failures), _dnsServers, _forwarding.Check(desired));
@@ -378,7 +394,13 @@ public sealed class HostNetworking : IAsyncDisposable
     }
 
     private void Reconcile(
-        NamespacePlan plan, bool isRead, DateTimeOffset now, List<string> changes, List<Exception> failures, HashSet<string> again)
+        NamespacePlan plan,
+        bool isRead,
+        DateTimeOffset now,
+        List<string> changes,
+        List<Exception> failures,
+        HashSet<string> again
+    )
     {
         ManagedNamespace managed = _namespaces.GetOrCreate(plan, _desired!.Owner, ref isRead);
 
@@ -396,7 +418,9 @@ public sealed class HostNetworking : IAsyncDisposable
             // so that the next pass creates the pair again.
             _namespaces.Get(missing.FirstEnd.Namespace)?.Kernel.RemoveLink(missing.FirstEnd.Name);
             again.Add(missing.FirstEnd.Namespace);
-            failures.Add(new IOException($"{(plan.Namespace.Length > 0 ? plan.Namespace : "The host")} does not have the link {missing.Name}."));
+            failures.Add(
+                new IOException($"{(plan.Namespace.Length > 0 ? plan.Namespace : "The host")} does not have the link {missing.Name}.")
+            );
         }
 
         managed.Parts = plan.Parts;
@@ -406,7 +430,12 @@ public sealed class HostNetworking : IAsyncDisposable
             again.Add(plan.Namespace);
         }
 
-        again.UnionWith(steps.Select(static s => s.After).OfType<LinkEntry>()
-            .Where(static l => l.Definition is VethLink && !l.HasExternalPeer).Select(static l => l.PeerNamespace));
+        again.UnionWith(
+            steps
+                .Select(static s => s.After)
+                .OfType<LinkEntry>()
+                .Where(static l => l.Definition is VethLink && !l.HasExternalPeer)
+                .Select(static l => l.PeerNamespace)
+        );
     }
 }

@@ -44,7 +44,11 @@ public sealed class HostNetworkingOptions
     internal void Validate()
     {
         Check(DrainTime >= TimeSpan.Zero && DrainTime.TotalDays <= 1, nameof(DrainTime), "must be from 0 to 1 day");
-        Check(RepairInterval.TotalMilliseconds >= 100 && RepairInterval.TotalDays <= 1, nameof(RepairInterval), "must be from 100 ms to 1 day");
+        Check(
+            RepairInterval.TotalMilliseconds >= 100 && RepairInterval.TotalDays <= 1,
+            nameof(RepairInterval),
+            "must be from 100 ms to 1 day"
+        );
         Check(IdleTimeout.TotalMinutes >= 1 && IdleTimeout.TotalDays <= 20, nameof(IdleTimeout), "must be from 1 min to 20 days");
         Check(Time is not null, nameof(Time), "must be given");
         Dns?.Validate();

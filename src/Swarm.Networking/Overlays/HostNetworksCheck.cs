@@ -23,8 +23,11 @@ internal static class HostNetworksCheck
 
     private static IEnumerable<string> Find(HostNetworks desired)
     {
-        if (desired.Owner.Length is 0 or > 8 || !char.IsAsciiLetterLower(desired.Owner[0])
-            || !desired.Owner.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c)))
+        if (
+            desired.Owner.Length is 0 or > 8
+            || !char.IsAsciiLetterLower(desired.Owner[0])
+            || !desired.Owner.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c))
+        )
         {
             yield return $"Owner '{desired.Owner}': use up to 8 lower-case letters and digits, starting with a letter.";
         }
@@ -54,20 +57,31 @@ internal static class HostNetworksCheck
             yield return $"Keys: two keys have the tag {duplicate}. Use different tags.";
         }
 
-        foreach (OverlayPeer peer in desired.Networks.SelectMany(static n => n.Peers).Where(p => p.Host.AddressFamily != desired.Address.AddressFamily))
+        foreach (
+            OverlayPeer peer in desired
+                .Networks.SelectMany(static n => n.Peers)
+                .Where(p => p.Host.AddressFamily != desired.Address.AddressFamily)
+        )
         {
             yield return $"A peer has the address {peer.Host}, but this host has {desired.Address}: use addresses of the same family for all hosts.";
         }
 
         (string Network, OverlayEndpoint Task)[] tasks = [.. desired.Networks.SelectMany(static n => n.Endpoints.Select(e => (n.Name, e)))];
-        foreach (string duplicate in FindDuplicates(tasks, static t => $"{t.Task.Interface} of {(t.Task.IsExternal ? "the host" : t.Task.Namespace)}"))
+        foreach (
+            string duplicate in FindDuplicates(tasks, static t =>
+                $"{t.Task.Interface} of {(t.Task.IsExternal ? "the host" : t.Task.Namespace)}"
+            )
+        )
         {
             yield return $"Two networks use the link {duplicate}: set a different Interface for the task in one of them.";
         }
 
         string own = ManagedNamespaces.PrefixOf(desired.Owner);
-        foreach ((_, OverlayEndpoint task) in tasks.Where(
-            t => (t.Task.Namespace.Length == 0 && !t.Task.IsExternal) || t.Task.Namespace.StartsWith(own, StringComparison.Ordinal)))
+        foreach (
+            (_, OverlayEndpoint task) in tasks.Where(t =>
+                (t.Task.Namespace.Length == 0 && !t.Task.IsExternal) || t.Task.Namespace.StartsWith(own, StringComparison.Ordinal)
+            )
+        )
         {
             yield return $"The task {task.Name} needs its own network namespace, with a name that does not start with {own}.";
         }
@@ -113,13 +127,19 @@ internal static class HostNetworksCheck
             yield return $"{at} its MTU leaves {network.LinkMtuFor(host)} bytes for each packet, but IPv6 needs 1280. Use a larger MTU.";
         }
 
-        if (network.Subnets.Count is 0 or > 2 || network.Subnets.DistinctBy(static s => s.BaseAddress.AddressFamily).Count() != network.Subnets.Count)
+        if (
+            network.Subnets.Count is 0 or > 2
+            || network.Subnets.DistinctBy(static s => s.BaseAddress.AddressFamily).Count() != network.Subnets.Count
+        )
         {
             yield return $"{at} set Subnets to one IPv4 range, one IPv6 range, or one of each.";
             yield break;
         }
 
-        if (network.BalancerAddresses.Count != network.Subnets.Count || network.Subnets.Any(s => !network.BalancerAddresses.Any(s.Contains)))
+        if (
+            network.BalancerAddresses.Count != network.Subnets.Count
+            || network.Subnets.Any(s => !network.BalancerAddresses.Any(s.Contains))
+        )
         {
             yield return $"{at} the balancer of this host needs one address in each of the ranges {string.Join(", ", network.Subnets)}.";
         }
@@ -134,12 +154,18 @@ internal static class HostNetworksCheck
             yield return $"{at} {address} of {whose} is not in {string.Join(", ", network.Subnets)}.";
         }
 
-        foreach (IGrouping<IPAddress, (string Whose, IPAddress)> shared in all.GroupBy(static a => a.Address).Where(static g => g.Count() > 1))
+        foreach (
+            IGrouping<IPAddress, (string Whose, IPAddress)> shared in all.GroupBy(static a => a.Address).Where(static g => g.Count() > 1)
+        )
         {
             yield return $"{at} {shared.Key} belongs to {string.Join(" and ", shared.Select(static s => s.Whose))}.";
         }
 
-        foreach (OverlayEndpoint endpoint in network.Endpoints.Where(static e => e.Addresses.Count == 0 || e.Interface is "lo" or { Length: 0 or > 15 }))
+        foreach (
+            OverlayEndpoint endpoint in network.Endpoints.Where(static e =>
+                e.Addresses.Count == 0 || e.Interface is "lo" or { Length: 0 or > 15 }
+            )
+        )
         {
             yield return $"{at} the task {endpoint.Name} needs an address, and an Interface with a name of up to 15 characters that is not lo.";
         }
@@ -150,10 +176,18 @@ internal static class HostNetworksCheck
         }
 
         // Link addresses and marks contain only the last 32 bits of an IPv6 address.
-        IReadOnlyList<IPAddress>[] links = [.. network.Endpoints.Select(static e => e.Addresses), .. network.Peers.Select(static p => p.Addresses)];
+        IReadOnlyList<IPAddress>[] links =
+        [
+            .. network.Endpoints.Select(static e => e.Addresses),
+            .. network.Peers.Select(static p => p.Addresses),
+        ];
         IPAddress[] marked = [.. network.Services.SelectMany(static s => s.VirtualAddresses)];
-        foreach (string shared in FindDuplicates([.. links.Where(static l => l.Count > 0)], static l => $"link address {OverlayPlan.LinkAddressOf(l)}")
-            .Concat(FindDuplicates(marked, static a => $"mark {OverlayPlan.MarkOf(a):x} ({a.AddressFamily})")))
+        foreach (
+            string shared in FindDuplicates([.. links.Where(static l => l.Count > 0)], static l =>
+                    $"link address {OverlayPlan.LinkAddressOf(l)}"
+                )
+                .Concat(FindDuplicates(marked, static a => $"mark {OverlayPlan.MarkOf(a):x} ({a.AddressFamily})"))
+        )
         {
             yield return $"{at} two addresses lead to the same {shared}: use IPv6 addresses that differ in their last 32 bits.";
         }
@@ -163,13 +197,18 @@ internal static class HostNetworksCheck
             yield return $"{at} two services have the name {name}. Use different names.";
         }
 
-        foreach (OverlayBackend backend in network.Services.SelectMany(static s => s.Backends).Where(static b => b.Weight is < 0 or > 65535))
+        foreach (
+            OverlayBackend backend in network.Services.SelectMany(static s => s.Backends).Where(static b => b.Weight is < 0 or > 65535)
+        )
         {
             yield return $"{at} the weight of {backend.Name} is {backend.Weight}. Use a value from 0 to 65535.";
         }
 
-        foreach (OverlayService service in network.Services.Where(static s => s.Persistence < TimeSpan.Zero || s.Persistence.Ticks % TimeSpan.TicksPerSecond > 0
-            || s.Persistence.TotalDays > 1))
+        foreach (
+            OverlayService service in network.Services.Where(static s =>
+                s.Persistence < TimeSpan.Zero || s.Persistence.Ticks % TimeSpan.TicksPerSecond > 0 || s.Persistence.TotalDays > 1
+            )
+        )
         {
             yield return $"{at} the persistence of {service.Name} is {service.Persistence}. Use whole seconds, up to 1 day.";
         }

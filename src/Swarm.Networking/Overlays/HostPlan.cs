@@ -28,7 +28,11 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
     };
 
     private readonly List<KernelEntry> _links = [];
-    private readonly List<PacketRule>[] _rules = [[], []];
+    private readonly List<PacketRule>[] _rules =
+    [
+        [],
+        [],
+    ];
 
     /// <summary>The entries for the host's namespace, for all networks that were connected.</summary>
     public IEnumerable<KernelEntry> Entries
@@ -46,7 +50,11 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
             {
                 foreach ((int number, int entries) in ((int, int)[])[(1, 8192), (2, 49152), (3, 65536)])
                 {
-                    yield return new SettingEntry($"net/{family}/neigh/default/gc_thresh{number}", $"{entries}") { IsOptional = true, IsMinimum = true };
+                    yield return new SettingEntry($"net/{family}/neigh/default/gc_thresh{number}", $"{entries}")
+                    {
+                        IsOptional = true,
+                        IsMinimum = true,
+                    };
                 }
             }
 
@@ -72,10 +80,12 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
 
         // The name of a link can have up to 15 characters. The owner and the hexadecimal number of the network always fit.
         string name = string.Create(CultureInfo.InvariantCulture, $"{desired.Owner}-{network.Id:x}");
-        _links.Add(new LinkEntry(name, "veth", UplinkMtu, null, "")
-        {
-            FirstEnd = (OverlayPlan.SandboxOf(desired.Owner, network), OverlayPlan.UplinkOf(network)),
-        });
+        _links.Add(
+            new LinkEntry(name, "veth", UplinkMtu, null, "")
+            {
+                FirstEnd = (OverlayPlan.SandboxOf(desired.Owner, network), OverlayPlan.UplinkOf(network)),
+            }
+        );
         yield return new LinkEntry(OverlayPlan.UplinkOf(network), "veth", UplinkMtu, null, "") { Definition = new VethLink(name) };
         foreach (IPAddress balancer in network.BalancerAddresses)
         {
@@ -101,9 +111,19 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
         // Clients keep their source address if possible. It is translated if replies would otherwise not come back: for packets from the
         // host itself, from tasks to ports of their own host, and from tasks to other networks.
         var masquerade = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null)) { Out = link };
-        yield return masquerade with { IsSourceLocal = true };
-        yield return masquerade with { Source = range };
-        yield return masquerade with { Source = range, IsOutNegated = true };
+        yield return masquerade with
+        {
+            IsSourceLocal = true,
+        };
+        yield return masquerade with
+        {
+            Source = range,
+        };
+        yield return masquerade with
+        {
+            Source = range,
+            IsOutNegated = true,
+        };
         yield return new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded()) { In = link };
         yield return new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded()) { Out = link };
     }

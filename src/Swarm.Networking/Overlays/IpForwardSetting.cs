@@ -60,8 +60,10 @@ internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
         return changes;
     }
 
-    private static bool IsNeeded(HostNetworks desired, bool isIPv6) => desired.Networks.Any(n => n.IsLinkedToHost
-        && n.BalancerAddresses.Any(a => a.AddressFamily == AddressFamily.InterNetworkV6 == isIPv6));
+    private static bool IsNeeded(HostNetworks desired, bool isIPv6) =>
+        desired.Networks.Any(n =>
+            n.IsLinkedToHost && n.BalancerAddresses.Any(a => a.AddressFamily == AddressFamily.InterNetworkV6 == isIPv6)
+        );
 
     private bool IsOurs(HostNetworks desired, bool isIPv6)
     {

@@ -30,8 +30,9 @@ public sealed class KernelTrial : IDisposable
     public void AddEncryption()
     {
         using IpsecClient ipsec = _namespace.Run(static () => new IpsecClient());
-        ipsec.Apply(static b => b.Add(
-            new SecurityAssociation(IPAddress.Parse("192.0.2.1"), IPAddress.Parse("192.0.2.2"), 256, 1, new EspKey(new byte[16], 1))));
+        ipsec.Apply(static b =>
+            b.Add(new SecurityAssociation(IPAddress.Parse("192.0.2.1"), IPAddress.Parse("192.0.2.2"), 256, 1, new EspKey(new byte[16], 1)))
+        );
     }
 
     /// <summary>Removes the namespace with its content.</summary>

@@ -11,23 +11,26 @@ namespace Swarm.Networking.Overlays;
 public sealed record NetworkingCapabilities(IpvsSupport Ipvs, bool HasNftables, IptablesBackend? Iptables)
 {
     /// <summary>The best available balancer. Null if neither nftables nor iptables can be used.</summary>
-    public BalancerKind? Balancer => (Ipvs, HasNftables, Iptables) switch
-    {
-        (_, false, null) => null,
-        (IpvsSupport.Available, _, _) => BalancerKind.Ipvs,
-        (_, true, _) => BalancerKind.Nftables,
-        _ => BalancerKind.Iptables,
-    };
+    public BalancerKind? Balancer =>
+        (Ipvs, HasNftables, Iptables) switch
+        {
+            (_, false, null) => null,
+            (IpvsSupport.Available, _, _) => BalancerKind.Ipvs,
+            (_, true, _) => BalancerKind.Nftables,
+            _ => BalancerKind.Iptables,
+        };
 
     /// <summary>Checks whether a balancer can be used.</summary>
     /// <param name="balancer">The balancer.</param>
     /// <returns>False if something is missing.</returns>
-    public bool Has(BalancerKind balancer) => Balancer is not null && balancer switch
-    {
-        BalancerKind.Ipvs => Ipvs == IpvsSupport.Available,
-        BalancerKind.Nftables => HasNftables,
-        _ => Iptables is not null,
-    };
+    public bool Has(BalancerKind balancer) =>
+        Balancer is not null
+        && balancer switch
+        {
+            BalancerKind.Ipvs => Ipvs == IpvsSupport.Available,
+            BalancerKind.Nftables => HasNftables,
+            _ => Iptables is not null,
+        };
 
     /// <summary>Detects the features in the network namespace of the calling thread.</summary>
     /// <returns>The features.</returns>

@@ -38,8 +38,11 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
             var report = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report((mustWait ? Waits : Uses) + service.Id));
             IEnumerable<PacketRule> entrances =
             [
-                .. service.VirtualAddresses.Where(a => a.AddressFamily == family).Select(a => report with { Destination = SandboxRules.SingleAddress(a) }),
-                .. network.Ports.Where(p => p.Service == service.Name)
+                .. service
+                    .VirtualAddresses.Where(a => a.AddressFamily == family)
+                    .Select(a => report with { Destination = SandboxRules.SingleAddress(a) }),
+                .. network
+                    .Ports.Where(p => p.Service == service.Name)
                     .Select(p => report with { In = OverlayPlan.UplinkOf(network), Protocol = p.Protocol, Port = p.Port }),
             ];
             foreach (PacketRule entrance in entrances)
@@ -49,7 +52,13 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
                 {
                     // IPVS comes after this point. Without IPVS, the rules of a service with tasks also drop here what they have missed. So no
                     // packet is refused while the rules are replaced.
-                    yield return entrance with { Hook = PacketHook.Input, Action = new PacketAction.Drop(), IsNew = true, IsForWaiting = true };
+                    yield return entrance with
+                    {
+                        Hook = PacketHook.Input,
+                        Action = new PacketAction.Drop(),
+                        IsNew = true,
+                        IsForWaiting = true,
+                    };
                 }
             }
         }
@@ -76,18 +85,22 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         }
 
         failures.Add(_unsupported);
-        return desired with
-        {
-            Networks = [.. desired.Networks.Select(static n => n with { Services = [.. n.Services.Select(Simplify)] })],
-        };
+        return desired with { Networks = [.. desired.Networks.Select(static n => n with { Services = [.. n.Services.Select(Simplify)] })] };
     }
 
     /// <summary>Receives the reports of the rules in the networks that have such services, and in no others.</summary>
     public void Listen(HostNetworks desired, ICollection<Exception> failures)
     {
         ManagedNamespace[] needed =
-            [.. desired.Networks.Where(HasServices).Select(n => namespaces.Get(OverlayPlan.SandboxOf(desired.Owner, n))).OfType<ManagedNamespace>()];
-        foreach ((ManagedNamespace sandbox, PacketLog log) in _logs.Where(l => l.Value.Reading.IsCompleted || !needed.Contains(l.Key)).ToArray())
+        [
+            .. desired
+                .Networks.Where(HasServices)
+                .Select(n => namespaces.Get(OverlayPlan.SandboxOf(desired.Owner, n)))
+                .OfType<ManagedNamespace>(),
+        ];
+        foreach (
+            (ManagedNamespace sandbox, PacketLog log) in _logs.Where(l => l.Value.Reading.IsCompleted || !needed.Contains(l.Key)).ToArray()
+        )
         {
             log.Dispose();
             _logs.Remove(sandbox);
@@ -118,7 +131,8 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
 
     private static bool HasServices(OverlayNetwork network) => network.Services.Any(static s => s.IsOnDemand);
 
-    private static OverlayService Simplify(OverlayService service) => service.IsOnDemand ? service with { IsOnDemand = false, IsClosed = false } : service;
+    private static OverlayService Simplify(OverlayService service) =>
+        service.IsOnDemand ? service with { IsOnDemand = false, IsClosed = false } : service;
 
     private IOException? Try(string owner)
     {
@@ -131,8 +145,9 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         {
             return new IOException(
                 "This host cannot notice waiting clients, so services do not scale to 0. Load the kernel modules nfnetlink_log and "
-                + $"{(backend is null ? "nft_log, nft_limit" : "xt_NFLOG, xt_limit")}: {e.Message}",
-                e);
+                    + $"{(backend is null ? "nft_log, nft_limit" : "xt_NFLOG, xt_limit")}: {e.Message}",
+                e
+            );
         }
     }
 

@@ -53,24 +53,37 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 
     /// <summary>Gets the names of all namespaces in the desired state, except the host's namespace.</summary>
     public static IReadOnlyCollection<string> NamespacesOf(HostNetworks desired) =>
-        desired.Networks.SelectMany(n => n.Endpoints.Select(static e => e.Namespace).Where(static s => s.Length > 0)
-            .Prepend(SandboxOf(desired.Owner, n))).ToHashSet();
+        desired
+            .Networks.SelectMany(n =>
+                n.Endpoints.Select(static e => e.Namespace).Where(static s => s.Length > 0).Prepend(SandboxOf(desired.Owner, n))
+            )
+            .ToHashSet();
 
     /// <summary>
     /// Gets the setting with the time after which the kernel stops to track TCP connections without packets. A longer time is also
     /// accepted.
     /// </summary>
-    public static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout) => idleTimeout == default ? [] :
-    [
-        new SettingEntry("net/netfilter/nf_conntrack_tcp_timeout_established", SecondsOf(idleTimeout)) { IsOptional = true, IsMinimum = true },
-    ];
+    public static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout) =>
+        idleTimeout == default
+            ? []
+            :
+            [
+                new SettingEntry("net/netfilter/nf_conntrack_tcp_timeout_established", SecondsOf(idleTimeout))
+                {
+                    IsOptional = true,
+                    IsMinimum = true,
+                },
+            ];
 
     /// <summary>
     /// Computes the plans for all namespaces. The namespaces of networks come first, because links to the host and to tasks are created
     /// there.
     /// </summary>
     public IReadOnlyList<NamespacePlan> CreatePlans(
-        HostNetworks desired, TaskDnsServers? names = null, (bool IPv4, bool IPv6) isForwardingRestricted = default)
+        HostNetworks desired,
+        TaskDnsServers? names = null,
+        (bool IPv4, bool IPv6) isForwardingRestricted = default
+    )
     {
         var host = new HostPlan(desired, isForwardingRestricted, idleTimeout);
         var sandboxes = new List<NamespacePlan>();
@@ -79,15 +92,18 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         {
             sandboxes.Add(new NamespacePlan(SandboxOf(desired.Owner, network), IsOwn: true, [.. SandboxParts(host, desired, network)]));
             bool isDirect = hasIpvs && network.IsDirectReturn;
-            foreach (OverlayEndpoint endpoint in network.Endpoints.Where(e => !e.IsExternal || (e.Namespace.Length > 0 && (isDirect || e.HasDnsServer))))
+            foreach (
+                OverlayEndpoint endpoint in network.Endpoints.Where(e =>
+                    !e.IsExternal || (e.Namespace.Length > 0 && (isDirect || e.HasDnsServer))
+                )
+            )
             {
                 if (!tasks.TryGetValue(endpoint.Namespace, out List<KernelEntry[]>? parts))
                 {
                     tasks.Add(endpoint.Namespace, parts = []);
                 }
 
-                parts.Add(
-                [
+                parts.Add([
                     .. endpoint.IsExternal ? [] : TaskEntries(desired, network, endpoint),
                     .. isDirect ? DirectReturnEntries(network, endpoint) : [],
                 ]);
@@ -99,7 +115,18 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             parts.Add([.. names?.RulesFor(task) ?? []]);
         }
 
-        return [.. sandboxes, new NamespacePlan("", IsOwn: false, [[.. host.Entries]]), .. tasks.Select(static t => new NamespacePlan(t.Key, false, t.Value))];
+        return
+        [
+            .. sandboxes,
+            new NamespacePlan(
+                "",
+                IsOwn: false,
+                [
+                    [.. host.Entries],
+                ]
+            ),
+            .. tasks.Select(static t => new NamespacePlan(t.Key, false, t.Value)),
+        ];
     }
 
     /// <summary>
@@ -108,13 +135,18 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     internal static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
     {
         // The first byte marks a locally administered address. The last four bytes are unique within a network.
-        byte[] bytes = (addresses.FirstOrDefault(static a => a.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0]).GetAddressBytes();
+        byte[] bytes = (
+            addresses.FirstOrDefault(static a => a.AddressFamily == AddressFamily.InterNetwork) ?? addresses[0]
+        ).GetAddressBytes();
         return new PhysicalAddress([2, (byte)(bytes.Length == 4 ? 0x42 : 0x46), .. bytes[^4..]]);
     }
 
     // The namespace of an external endpoint can become known later, but the port must stay the same.
-    private static string PortOf(OverlayEndpoint endpoint) => "p" + Convert.ToHexStringLower(
-        SHA256.HashData(Encoding.UTF8.GetBytes($"{(endpoint.IsExternal ? "" : endpoint.Namespace)} {endpoint.Interface}")).AsSpan(0, 7));
+    private static string PortOf(OverlayEndpoint endpoint) =>
+        "p"
+        + Convert.ToHexStringLower(
+            SHA256.HashData(Encoding.UTF8.GetBytes($"{(endpoint.IsExternal ? "" : endpoint.Namespace)} {endpoint.Interface}")).AsSpan(0, 7)
+        );
 
     private static IEnumerable<KernelEntry> TaskEntries(HostNetworks desired, OverlayNetwork network, OverlayEndpoint endpoint)
     {
@@ -126,7 +158,10 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         foreach (IPAddress address in endpoint.Addresses)
         {
             yield return new AddressEntry(endpoint.Interface, address, network.SubnetOf(address).PrefixLength);
-            if (endpoint.IsDefaultRoute && network.BalancerAddresses.FirstOrDefault(b => b.AddressFamily == address.AddressFamily) is { } gateway)
+            if (
+                endpoint.IsDefaultRoute
+                && network.BalancerAddresses.FirstOrDefault(b => b.AddressFamily == address.AddressFamily) is { } gateway
+            )
             {
                 yield return new RouteEntry(SandboxRules.DefaultDestination(address), gateway, endpoint.Interface);
             }
@@ -159,11 +194,19 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 
     private IEnumerable<KernelEntry[]> SandboxParts(HostPlan host, HostNetworks desired, OverlayNetwork network)
     {
-        yield return [.. Links(desired, network), .. host.Connect(network), .. SandboxRules.CreateEntries(network, hasIpvs, host), .. Settings(network)];
+        yield return
+        [
+            .. Links(desired, network),
+            .. host.Connect(network),
+            .. SandboxRules.CreateEntries(network, hasIpvs, host),
+            .. Settings(network),
+        ];
         yield return [.. ClientAddressRules.RedirectFrames(network)];
         foreach (OverlayService service in network.Services)
         {
-            yield return (network.IsDirectReturn ? _direct : _translated).GetValue(service, s => [.. ServiceEntries(s, network.IsDirectReturn)]);
+            yield return (network.IsDirectReturn ? _direct : _translated).GetValue(service, s =>
+                [.. ServiceEntries(s, network.IsDirectReturn)]
+            );
         }
     }
 
@@ -239,7 +282,12 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             FirstSourcePort = network.IsEncrypted ? VxlanEncryption.FirstSourcePort : FirstClearPort,
             EndOfSourcePorts = network.IsEncrypted ? ushort.MaxValue : VxlanEncryption.FirstSourcePort,
         };
-        yield return new LinkEntry(tunnel, "vxlan", mtu, null, Bridge) { Definition = definition, Tunnel = definition, IsCreatedInHost = true };
+        yield return new LinkEntry(tunnel, "vxlan", mtu, null, Bridge)
+        {
+            Definition = definition,
+            Tunnel = definition,
+            IsCreatedInHost = true,
+        };
         foreach (OverlayPeer peer in network.Peers)
         {
             PhysicalAddress at = LinkAddressOf(peer.Addresses);
@@ -264,7 +312,14 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             yield return new AddressEntry(Bridge, virtualAddress, isIPv6 ? 128 : 32);
             if (hasIpvs)
             {
-                foreach (KernelEntry entry in IpvsEntries(service, IpvsServiceKey.ByMark(MarkOf(virtualAddress), virtualAddress.AddressFamily), 0, isDirect))
+                foreach (
+                    KernelEntry entry in IpvsEntries(
+                        service,
+                        IpvsServiceKey.ByMark(MarkOf(virtualAddress), virtualAddress.AddressFamily),
+                        0,
+                        isDirect
+                    )
+                )
                 {
                     yield return entry;
                 }
@@ -289,14 +344,20 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         // This scheduler supports all weights, so it never has to be changed. During a change of the scheduler, the kernel rejects new
         // connections.
         yield return new ServiceEntry(new IpvsService(key) { Scheduler = "wrr", Persistence = service.Persistence });
-        foreach ((IPAddress address, int weight) in service.Backends.SelectMany(static b => b.Addresses.Select(a => (Address: a, b.Weight)))
-            .Where(b => b.Address.AddressFamily == key.Family))
+        foreach (
+            (IPAddress address, int weight) in service
+                .Backends.SelectMany(static b => b.Addresses.Select(a => (Address: a, b.Weight)))
+                .Where(b => b.Address.AddressFamily == key.Family)
+        )
         {
-            yield return new DestinationEntry(key, new IpvsDestination(address, port)
-            {
-                Weight = weight,
-                Forwarding = isDirect ? IpvsForwarding.DirectRoute : IpvsForwarding.Masquerade,
-            });
+            yield return new DestinationEntry(
+                key,
+                new IpvsDestination(address, port)
+                {
+                    Weight = weight,
+                    Forwarding = isDirect ? IpvsForwarding.DirectRoute : IpvsForwarding.Masquerade,
+                }
+            );
         }
     }
 }

@@ -26,8 +26,19 @@ internal static class SandboxRules
                 ? [.. PublishedPortForwarding.MarkForIpvs(network), .. Mark(network, family)]
                 : [.. PublishedPortForwarding.BalanceWithRules(network, family), .. Balance(network, family)];
             IEnumerable<PacketRule> drop = hasIpvs ? DropUnmarked(network, balancer) : DropUnbalanced(balance);
-            PacketRule[] sources = [.. TranslateSources(network, balancer, hasIpvs, host), .. ClientAddressRules.MarkReplies(network, balancer, hasIpvs)];
-            PacketRule[] rules = [.. OnDemandServices.CreateRules(network, family), .. CaptureDns(network, balancer), .. balance, .. drop, .. sources];
+            PacketRule[] sources =
+            [
+                .. TranslateSources(network, balancer, hasIpvs, host),
+                .. ClientAddressRules.MarkReplies(network, balancer, hasIpvs),
+            ];
+            PacketRule[] rules =
+            [
+                .. OnDemandServices.CreateRules(network, family),
+                .. CaptureDns(network, balancer),
+                .. balance,
+                .. drop,
+                .. sources,
+            ];
             yield return new RulesEntry(family == AddressFamily.InterNetworkV6, rules);
             foreach (KernelEntry entry in hasIpvs ? PublishedPortForwarding.BalanceWithIpvs(network, family, host) : [])
             {
@@ -39,14 +50,16 @@ internal static class SandboxRules
     public static IPNetwork DefaultDestination(IPAddress like) =>
         new(like.AddressFamily == AddressFamily.InterNetworkV6 ? IPAddress.IPv6Any : IPAddress.Any, 0);
 
-    public static IPNetwork SingleAddress(IPAddress address) => new(address, address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);
+    public static IPNetwork SingleAddress(IPAddress address) =>
+        new(address, address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);
 
     /// <summary>Gets the action that selects a task of a service. Null if no task gets connections.</summary>
     public static PacketAction.Redirect? RedirectTo(OverlayService service, AddressFamily family, ushort port)
     {
         PacketTarget[] targets =
         [
-            .. service.Backends.Where(static b => b.Weight > 0)
+            .. service
+                .Backends.Where(static b => b.Weight > 0)
                 .SelectMany(b => b.Addresses.Where(a => a.AddressFamily == family).Select(a => new PacketTarget(a, port, b.Weight))),
         ];
         return targets.Length > 0 && !service.IsClosed ? new(targets, service.Persistence > TimeSpan.Zero) : null;
@@ -55,7 +68,10 @@ internal static class SandboxRules
     private static IEnumerable<PacketRule> Mark(OverlayNetwork network, AddressFamily family) =>
         from address in network.Services.SelectMany(static s => s.VirtualAddresses)
         where address.AddressFamily == family
-        select new PacketRule(PacketHook.MarkInput, new PacketAction.SetMark(OverlayPlan.MarkOf(address))) { Destination = SingleAddress(address) };
+        select new PacketRule(PacketHook.MarkInput, new PacketAction.SetMark(OverlayPlan.MarkOf(address)))
+        {
+            Destination = SingleAddress(address),
+        };
 
     // Packets to such a server arrive here only if the task has a route to it through the balancer.
     private static IEnumerable<PacketRule> CaptureDns(OverlayNetwork network, IPAddress balancer) =>
@@ -64,7 +80,10 @@ internal static class SandboxRules
         from protocol in (IpvsProtocol[])[IpvsProtocol.Udp, IpvsProtocol.Tcp]
         select new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect([new PacketTarget(balancer, 0, 1)]))
         {
-            In = OverlayPlan.Bridge, Destination = SingleAddress(server), Protocol = protocol, Port = DnsPort,
+            In = OverlayPlan.Bridge,
+            Destination = SingleAddress(server),
+            Protocol = protocol,
+            Port = DnsPort,
         };
 
     private static IEnumerable<PacketRule> Balance(OverlayNetwork network, AddressFamily family)
@@ -83,26 +102,35 @@ internal static class SandboxRules
 
     // While nftables replaces rules, it can miss the map of a rule: the packet still uses the old rule, but the map is already removed. The
     // packet then arrives in this namespace, which would refuse the connection. So it is dropped, and the client sends it again.
-    private static IEnumerable<PacketRule> DropUnbalanced(IEnumerable<PacketRule> balance) => balance
-        .Where(static r => r.Action is PacketAction.Redirect)
-        .Select(static r => r with { Hook = PacketHook.Input, Action = new PacketAction.Drop(), IsNew = true });
+    private static IEnumerable<PacketRule> DropUnbalanced(IEnumerable<PacketRule> balance) =>
+        balance
+            .Where(static r => r.Action is PacketAction.Redirect)
+            .Select(static r => r with { Hook = PacketHook.Input, Action = new PacketAction.Drop(), IsNew = true });
 
     // With IPVS, only the marks of virtual addresses are in a map. All other addresses of the network that arrive here are the balancer's.
     private static IEnumerable<PacketRule> DropUnmarked(OverlayNetwork network, IPAddress balancer) =>
-    [
-        new PacketRule(PacketHook.Input, new PacketAction.Accept()) { Destination = SingleAddress(balancer) },
-        new PacketRule(PacketHook.Input, new PacketAction.Drop())
-        {
-            Destination = network.SubnetOf(balancer), Mark = (0, uint.MaxValue, false), IsNew = true,
-        },
-    ];
+        [
+            new PacketRule(PacketHook.Input, new PacketAction.Accept()) { Destination = SingleAddress(balancer) },
+            new PacketRule(PacketHook.Input, new PacketAction.Drop())
+            {
+                Destination = network.SubnetOf(balancer),
+                Mark = (0, uint.MaxValue, false),
+                IsNew = true,
+            },
+        ];
 
     private static IEnumerable<PacketRule> TranslateSources(OverlayNetwork network, IPAddress balancer, bool hasIpvs, HostPlan host)
     {
-        var toTask = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(balancer)) { Destination = network.SubnetOf(balancer) };
+        var toTask = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(balancer))
+        {
+            Destination = network.SubnetOf(balancer),
+        };
         foreach (PublishedPort port in network.Ports.Where(static p => p.IsTranslated))
         {
-            yield return toTask with { Mark = (PublishedPortForwarding.MarkOf(port), uint.MaxValue, false) };
+            yield return toTask with
+            {
+                Mark = (PublishedPortForwarding.MarkOf(port), uint.MaxValue, false),
+            };
         }
 
         if (!hasIpvs)
@@ -115,8 +143,14 @@ internal static class SandboxRules
         }
 
         PacketRule balanced = hasIpvs
-            ? toTask with { Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false) }
-            : toTask with { IsTranslated = true };
+            ? toTask with
+            {
+                Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false),
+            }
+            : toTask with
+            {
+                IsTranslated = true,
+            };
         foreach (PacketRule rule in ClientAddressRules.Limit(balanced, network, balancer, host))
         {
             yield return rule;
@@ -124,9 +158,15 @@ internal static class SandboxRules
 
         if (hasIpvs && !network.IsDirectReturn)
         {
-            yield return toTask with { Mark = (0, AboveKinds, true) };
+            yield return toTask with
+            {
+                Mark = (0, AboveKinds, true),
+            };
         }
 
-        yield return new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null)) { Out = OverlayPlan.UplinkOf(network) };
+        yield return new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null))
+        {
+            Out = OverlayPlan.UplinkOf(network),
+        };
     }
 }

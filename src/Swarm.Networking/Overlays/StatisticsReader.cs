@@ -12,11 +12,15 @@ internal static class StatisticsReader
     public static IEnumerable<BackendStatistics> Read(OverlayNetwork network, NamespaceKernel kernel, bool hasIpvs)
     {
         Dictionary<IPAddress, (long Active, long All)> counts = hasIpvs ? FromIpvs(kernel.Ipvs) : FromConnections(kernel);
-        return network.Services.SelectMany(s => s.Backends.SelectMany(b => b.Addresses.Select(a =>
-        {
-            (long active, long all) = counts.GetValueOrDefault(a);
-            return new BackendStatistics(network.Name, s.Name, b.Name, a, active, all);
-        })));
+        return network.Services.SelectMany(s =>
+            s.Backends.SelectMany(b =>
+                b.Addresses.Select(a =>
+                {
+                    (long active, long all) = counts.GetValueOrDefault(a);
+                    return new BackendStatistics(network.Name, s.Name, b.Name, a, active, all);
+                })
+            )
+        );
     }
 
     /// <summary>Counts the open connections that the balancer of a network has sent to the tasks of services.</summary>
@@ -24,7 +28,12 @@ internal static class StatisticsReader
     /// <param name="services">The services.</param>
     /// <param name="isDirectReturn">Whether replies do not pass the balancer. Then only IPVS knows which connections are open.</param>
     /// <param name="counts">The numbers by <see cref="OverlayService.Id"/>. They are increased.</param>
-    public static void CountOpen(NetworkNamespace ns, IEnumerable<OverlayService> services, bool isDirectReturn, Dictionary<string, long> counts)
+    public static void CountOpen(
+        NetworkNamespace ns,
+        IEnumerable<OverlayService> services,
+        bool isDirectReturn,
+        Dictionary<string, long> counts
+    )
     {
         var owners = new Dictionary<IPAddress, string>();
         foreach (OverlayService service in services)
@@ -56,7 +65,9 @@ internal static class StatisticsReader
 
         // A connection with an unchanged destination was balanced by another host, which counts it.
         using ConntrackClient client = ns.Run(static () => new ConntrackClient());
-        client.ReadConnections(onlyOpen: true, c => Add(c.Reply.Source.Address, c.Reply.Source.Address.Equals(c.Original.Destination.Address) ? 0 : 1));
+        client.ReadConnections(onlyOpen: true, c =>
+            Add(c.Reply.Source.Address, c.Reply.Source.Address.Equals(c.Original.Destination.Address) ? 0 : 1)
+        );
     }
 
     private static Dictionary<IPAddress, (long Active, long All)> FromIpvs(IpvsClient ipvs)

@@ -11,7 +11,8 @@ internal sealed class Draining(TimeSpan time)
     private readonly Dictionary<object, (DestinationEntry Entry, DateTimeOffset Since, bool IsGoing)> _disabled = [];
 
     /// <summary>The time when the next destination can be removed. Null if none is waiting for its removal.</summary>
-    public DateTimeOffset? NextRemoval => _disabled.Values.Where(static q => q.IsGoing).Select(q => (DateTimeOffset?)(q.Since + time)).Min();
+    public DateTimeOffset? NextRemoval =>
+        _disabled.Values.Where(static q => q.IsGoing).Select(q => (DateTimeOffset?)(q.Since + time)).Min();
 
     /// <summary>The destinations that are still in the kernel, but no longer in the desired state.</summary>
     public IEnumerable<KernelEntry> PendingRemovals => _disabled.Values.Where(static q => q.IsGoing).Select(static q => q.Entry);
@@ -49,7 +50,9 @@ internal sealed class Draining(TimeSpan time)
             else if (change is { Before: ServiceEntry service, After: null })
             {
                 // The kernel removes the destinations together with their service.
-                foreach (object key in _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray())
+                foreach (
+                    object key in _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray()
+                )
                 {
                     _disabled.Remove(key);
                 }

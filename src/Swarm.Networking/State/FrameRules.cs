@@ -63,7 +63,8 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
 
         // The kernel removes a chain together with its link. This does not change the generation number.
         using RuleGeneration generation = ns.Run(static () => new RuleGeneration());
-        string now = $"{generation.Read()} {string.Join(' ', links.Where(l => desired.Links.Contains(l.Name)).Select(static l => l.Index))}";
+        string now =
+            $"{generation.Read()} {string.Join(' ', links.Where(l => desired.Links.Contains(l.Name)).Select(static l => l.Index))}";
         if (_expected is not { } expected || !expected.Entry.Equals(desired))
         {
             using NetworkNamespace empty = CreateNamespace(desired);
@@ -75,6 +76,8 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
 
         string? current = now == _checkedAt ? expected.Text : _nft.Read(desired.ToTable(owner));
         (_isApplied, _checkedAt) = (current is not null, current == expected.Text ? now : null);
-        return current is null ? null : current == expected.Text ? desired : FrameRulesEntry.Unknown;
+        return current is null ? null
+            : current == expected.Text ? desired
+            : FrameRulesEntry.Unknown;
     }
 }

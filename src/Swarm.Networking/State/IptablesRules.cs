@@ -65,8 +65,13 @@ internal static class IptablesRules
             PacketAction.Accept or PacketAction.AcceptForwarded => [match + "-j ACCEPT"],
             PacketAction.Drop => [match + "-j DROP"],
             PacketAction.Report report =>
-                [$"{match}-m limit --limit {PacketAction.Report.MaxPerSecond}/s -j NFLOG --nflog-prefix {report.Text} --nflog-group {PacketLog.Group}"],
-            PacketAction.SetMark set => [string.Create(CultureInfo.InvariantCulture, $"{match}-j MARK --set-xmark 0x{set.Mark:x}/0xffffffff")],
+            [
+                $"{match}-m limit --limit {PacketAction.Report.MaxPerSecond}/s -j NFLOG --nflog-prefix {report.Text} --nflog-group {PacketLog.Group}",
+            ],
+            PacketAction.SetMark set =>
+            [
+                string.Create(CultureInfo.InvariantCulture, $"{match}-j MARK --set-xmark 0x{set.Mark:x}/0xffffffff"),
+            ],
             PacketAction.TranslateSource { Address: null, Port: 0 } => [match + "-j MASQUERADE"],
             PacketAction.TranslateSource from => [$"{match}-j SNAT --to-source {Target(from.Address, from.Port)}"],
             PacketAction.Redirect to => Balance(match, to.Targets),
@@ -86,7 +91,10 @@ internal static class IptablesRules
             {
                 (true, _) => "",
                 (_, true) => $"-m statistic --mode nth --every {targets.Count - i} --packet 0 ",
-                _ => string.Create(CultureInfo.InvariantCulture, $"-m statistic --mode random --probability {(double)targets[i].Weight / left:F9} "),
+                _ => string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"-m statistic --mode random --probability {(double)targets[i].Weight / left:F9} "
+                ),
             };
             left -= targets[i].Weight;
             yield return $"{match}{share}-j DNAT --to-destination {Target(targets[i].Address, targets[i].Port)}";

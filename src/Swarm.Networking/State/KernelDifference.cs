@@ -9,12 +9,13 @@ internal readonly record struct KernelChange(KernelEntry? Before, KernelEntry? A
     /// <summary>The desired entry, or the current entry if it must be removed.</summary>
     public KernelEntry Entry => After ?? Before!;
 
-    public override string ToString() => (Before, After) switch
-    {
-        (null, _) => $"add {After}",
-        (_, null) => $"remove {Before}",
-        _ => $"set {After} (was {Before})",
-    };
+    public override string ToString() =>
+        (Before, After) switch
+        {
+            (null, _) => $"add {After}",
+            (_, null) => $"remove {Before}",
+            _ => $"set {After} (was {Before})",
+        };
 }
 
 /// <summary>Computes the difference between two lists of entries, without any I/O.</summary>
@@ -50,8 +51,12 @@ internal static class KernelDifference
         var changes = new List<KernelChange>();
         if (before.Count > 0)
         {
-            changes.AddRange(before.Values.Where(e => e.Parent is not { } parent || !before.ContainsKey(parent))
-                .OrderByDescending(static e => e.Order).Select(static e => new KernelChange(e, null)));
+            changes.AddRange(
+                before
+                    .Values.Where(e => e.Parent is not { } parent || !before.ContainsKey(parent))
+                    .OrderByDescending(static e => e.Order)
+                    .Select(static e => new KernelChange(e, null))
+            );
         }
 
         changes.AddRange(made.OrderBy(static c => c.Entry.Order));

@@ -68,15 +68,22 @@ internal sealed record LinkEntry(string Name, string Kind, int Mtu, PhysicalAddr
     public override int Order => Master.Length > 0 ? 1 : 0;
 
     // The settings for creation are not compared, because they cannot be read from the kernel. An address of null matches any address.
-    public bool Equals(LinkEntry? other) => other is not null && Name == other.Name && IsCompatible(other) && Mtu == other.Mtu && Master == other.Master
-        && IsUp == other.IsUp && (Address is null || other.Address is null || Address.Equals(other.Address));
+    public bool Equals(LinkEntry? other) =>
+        other is not null
+        && Name == other.Name
+        && IsCompatible(other)
+        && Mtu == other.Mtu
+        && Master == other.Master
+        && IsUp == other.IsUp
+        && (Address is null || other.Address is null || Address.Equals(other.Address));
 
     /// <summary>Whether this link can get the settings of the other link. Otherwise the link must be created again.</summary>
     public bool IsCompatible(LinkEntry other) => Kind == other.Kind && Tunnel == other.Tunnel;
 
     public override int GetHashCode() => Mtu;
 
-    public override string ToString() => $"link {Name} ({Kind}, MTU {Mtu}{(Master.Length > 0 ? $", port of {Master}" : "")}{(IsUp ? "" : ", down")})";
+    public override string ToString() =>
+        $"link {Name} ({Kind}, MTU {Mtu}{(Master.Length > 0 ? $", port of {Master}" : "")}{(IsUp ? "" : ", down")})";
 }
 
 /// <summary>A setting in <c>/proc/sys</c>.</summary>
@@ -222,7 +229,8 @@ internal sealed record RulesEntry(bool IsIPv6, IReadOnlyList<PacketRule> Rules) 
     /// <summary>
     /// Represents rules in the kernel that do not match the desired rules. Another program or an earlier run of this program created them.
     /// </summary>
-    public static RulesEntry Unknown(bool isIPv6) => new(isIPv6, [new PacketRule(PacketHook.Input, new PacketAction.SetMark(uint.MaxValue))]);
+    public static RulesEntry Unknown(bool isIPv6) =>
+        new(isIPv6, [new PacketRule(PacketHook.Input, new PacketAction.SetMark(uint.MaxValue))]);
 
     public override string ToString() => $"{(Equals(Unknown(IsIPv6)) ? "other" : Rules.Count)} rules for IPv{(IsIPv6 ? 6 : 4)}";
 }
@@ -241,7 +249,9 @@ internal sealed record FrameRulesEntry(IReadOnlyList<NftChain> Chains, IReadOnly
 
     public NftTable ToTable(string name) => new(NftFamily.Both, name, Chains) { IsForFrames = true };
 
-    public bool Equals(FrameRulesEntry? other) => other is not null && Chains.Select(static c => c.Hook).SequenceEqual(other.Chains.Select(static c => c.Hook))
+    public bool Equals(FrameRulesEntry? other) =>
+        other is not null
+        && Chains.Select(static c => c.Hook).SequenceEqual(other.Chains.Select(static c => c.Hook))
         && Chains.SelectMany(static c => c.Rules).SequenceEqual(other.Chains.SelectMany(static c => c.Rules));
 
     public override int GetHashCode() => Chains.Count;

@@ -8,7 +8,12 @@ namespace Swarm.Networking.State;
 
 /// <summary>Applies changes of links and IPVS to the kernel. Sends many changes in one call.</summary>
 internal sealed class KernelSteps(
-    NamespaceKernel kernel, LinkClient links, LinkClient hostLinks, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
+    NamespaceKernel kernel,
+    LinkClient links,
+    LinkClient hostLinks,
+    Func<string, NetworkNamespace> open,
+    ICollection<Exception> failures
+)
 {
     private readonly LinkBatch _batch = new();
     private Dictionary<string, int> _linkIndexes = [];
@@ -43,7 +48,8 @@ internal sealed class KernelSteps(
                 case ForwardingEntry forwarding when _linkIndexes.TryGetValue(forwarding.Link, out int link):
                     _batch.RemoveFdbEntry(new FdbEntry(link, forwarding.LinkAddress, forwarding.Remote));
                     break;
-                default: break;
+                default:
+                    break;
             }
         }
 
@@ -54,8 +60,9 @@ internal sealed class KernelSteps(
     /// <returns>The second ends of link pairs that do not exist, although they should have been created with their first ends.</returns>
     public IReadOnlyList<LinkEntry> Create(IReadOnlyList<KernelChange> changes)
     {
-        IReadOnlyList<LinkEntry> missing = CreateLinks(
-            [.. changes.Where(static c => c.After is LinkEntry).Select(static c => ((LinkEntry?)c.Before, (LinkEntry)c.After!))]);
+        IReadOnlyList<LinkEntry> missing = CreateLinks([
+            .. changes.Where(static c => c.After is LinkEntry).Select(static c => ((LinkEntry?)c.Before, (LinkEntry)c.After!)),
+        ]);
         if (changes.Any(static c => c.After is AddressEntry or RouteEntry or NeighbourEntry or ForwardingEntry))
         {
             ReadLinkIndexes();
@@ -104,13 +111,14 @@ internal sealed class KernelSteps(
 
     // First adds the destinations that accept connections, then disables and removes others. So a connection always finds a destination,
     // even if all of them change.
-    private static int OrderOf(KernelChange change) => change switch
-    {
-        { After: ServiceEntry } => 0,
-        { After: DestinationEntry { Destination.Weight: > 0 } } => 1,
-        { After: not null } => 2,
-        _ => 3,
-    };
+    private static int OrderOf(KernelChange change) =>
+        change switch
+        {
+            { After: ServiceEntry } => 0,
+            { After: DestinationEntry { Destination.Weight: > 0 } } => 1,
+            { After: not null } => 2,
+            _ => 3,
+        };
 
     private IReadOnlyList<LinkEntry> CreateLinks((LinkEntry? Before, LinkEntry After)[] steps)
     {
@@ -143,14 +151,20 @@ internal sealed class KernelSteps(
         {
             if (_linkIndexes.TryGetValue(step.After.Name, out int number))
             {
-                _batch.SetLink(number, new LinkSettings
-                {
-                    Group = kernel.Group,
-                    Mtu = step.After.Mtu,
-                    Address = step.After.Address,
-                    Master = step.After.Master.Length > 0 ? _linkIndexes.GetValueOrDefault(step.After.Master) : step.Before?.Master.Length > 0 ? 0 : null,
-                    IsUp = step.After.IsUp,
-                });
+                _batch.SetLink(
+                    number,
+                    new LinkSettings
+                    {
+                        Group = kernel.Group,
+                        Mtu = step.After.Mtu,
+                        Address = step.After.Address,
+                        Master =
+                            step.After.Master.Length > 0 ? _linkIndexes.GetValueOrDefault(step.After.Master)
+                            : step.Before?.Master.Length > 0 ? 0
+                            : null,
+                        IsUp = step.After.IsUp,
+                    }
+                );
             }
         }
 
@@ -199,11 +213,14 @@ internal sealed class KernelSteps(
         }
         catch (NetlinkException e) when (e.Errno == Linux.EEXIST && other is not null)
         {
-            failures.Add(new NetlinkException(
-                e.Errno,
-                "add the link",
-                ((VethLink)link.Definition!).PeerName,
-                $"{(link.PeerNamespace.Length > 0 ? link.PeerNamespace : "the host")} already has a link with this name, which another program created"));
+            failures.Add(
+                new NetlinkException(
+                    e.Errno,
+                    "add the link",
+                    ((VethLink)link.Definition!).PeerName,
+                    $"{(link.PeerNamespace.Length > 0 ? link.PeerNamespace : "the host")} already has a link with this name, which another program created"
+                )
+            );
         }
         catch (IOException e)
         {
@@ -231,7 +248,8 @@ internal sealed class KernelSteps(
             case ForwardingEntry forwarding when _linkIndexes.TryGetValue(forwarding.Link, out int link):
                 _batch.SetFdbEntry(new FdbEntry(link, forwarding.LinkAddress, forwarding.Remote));
                 break;
-            default: break;
+            default:
+                break;
         }
     }
 
@@ -256,5 +274,8 @@ internal sealed class KernelSteps(
 
     // The loopback link is included, because some entries are addresses of it.
     private void ReadLinkIndexes() =>
-        _linkIndexes = links.GetLinks().Where(l => l.Name == "lo" || kernel.IsOwned(l)).ToDictionary(static l => l.Name, static l => l.Index);
+        _linkIndexes = links
+            .GetLinks()
+            .Where(l => l.Name == "lo" || kernel.IsOwned(l))
+            .ToDictionary(static l => l.Name, static l => l.Index);
 }

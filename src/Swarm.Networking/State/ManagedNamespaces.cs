@@ -12,7 +12,8 @@ namespace Swarm.Networking.State;
 /// <param name="hostRules">The iptables backend for rules in the host's namespace. Null for nftables.</param>
 /// <param name="ownRules">The iptables backend for rules in other namespaces. Null for nftables.</param>
 /// <param name="drainTime">The time for which an IPVS destination gets no new connections before it is removed.</param>
-internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules, IptablesBackend? ownRules, TimeSpan drainTime) : IDisposable
+internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules, IptablesBackend? ownRules, TimeSpan drainTime)
+    : IDisposable
 {
     private readonly Dictionary<string, ManagedNamespace> _namespaces = new(StringComparer.Ordinal);
 
@@ -57,8 +58,12 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     public ManagedNamespace GetOrCreate(NamespacePlan plan, string owner, ref bool isRead)
     {
         // The name can now refer to another namespace, or to none.
-        if (_namespaces.TryGetValue(plan.Namespace, out ManagedNamespace? managed) && isRead && plan.Namespace.Length > 0
-            && !managed.Kernel.Namespace.IsAt(PathOf(plan.Namespace)))
+        if (
+            _namespaces.TryGetValue(plan.Namespace, out ManagedNamespace? managed)
+            && isRead
+            && plan.Namespace.Length > 0
+            && !managed.Kernel.Namespace.IsAt(PathOf(plan.Namespace))
+        )
         {
             // The old namespace can still exist if a process uses it. Then the other ends of its links also still exist, so the links are
             // removed.
@@ -93,7 +98,10 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     public ManagedNamespace OpenExisting(string name, string owner)
     {
         bool isOwn = name.StartsWith(PrefixOf(owner), StringComparison.Ordinal);
-        return new(new NamespaceKernel(Open(name), owner, isOwn, isHost: name.Length == 0, hasIpvs, name.Length > 0 ? ownRules : hostRules), drainTime);
+        return new(
+            new NamespaceKernel(Open(name), owner, isOwn, isHost: name.Length == 0, hasIpvs, name.Length > 0 ? ownRules : hostRules),
+            drainTime
+        );
     }
 
     /// <summary>Gets the prefix of an owner's namespaces. The colon distinguishes them from the namespaces of other programs.</summary>
@@ -159,8 +167,9 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
     // Earlier versions named a namespace only after its network, without the number. Its containers cannot get new links, so it stays.
     private static bool TryRename(string name, NamespaceKernel kernel, IReadOnlyCollection<string> desired)
     {
-        string? current = desired.FirstOrDefault(
-            d => d.StartsWith(name + ".", StringComparison.Ordinal) && kernel.HasLink("vx" + d[(name.Length + 1)..]));
+        string? current = desired.FirstOrDefault(d =>
+            d.StartsWith(name + ".", StringComparison.Ordinal) && kernel.HasLink("vx" + d[(name.Length + 1)..])
+        );
         if (current is null || (NetworkNamespace.Exists(current) && !kernel.Namespace.IsAt(PathOf(current))))
         {
             return false;

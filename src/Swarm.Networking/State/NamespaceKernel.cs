@@ -61,7 +61,10 @@ internal sealed class NamespaceKernel : IDisposable
 
     /// <summary>Gets the packet filter rules of the owner, in the format of the tool.</summary>
     public IEnumerable<string> ReadRuleText() =>
-        ((bool[])[false, true]).Select(_rules.ReadText).OfType<string>().SelectMany(static t => t.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        ((bool[])[false, true])
+            .Select(_rules.ReadText)
+            .OfType<string>()
+            .SelectMany(static t => t.Split('\n', StringSplitOptions.RemoveEmptyEntries));
 
     /// <summary>The packet filter rules of the owner and of other programs.</summary>
     public NamespaceRules Rules => _rules;
@@ -73,7 +76,11 @@ internal sealed class NamespaceKernel : IDisposable
     /// <param name="failures">Receives an exception for each rejected change.</param>
     /// <returns>The second ends of link pairs that do not exist, although their first ends exist.</returns>
     public IReadOnlyList<LinkEntry> Apply(
-        IReadOnlyList<KernelChange> changes, Func<string, NetworkNamespace> open, LinkClient hostLinks, ICollection<Exception> failures)
+        IReadOnlyList<KernelChange> changes,
+        Func<string, NetworkNamespace> open,
+        LinkClient hostLinks,
+        ICollection<Exception> failures
+    )
     {
         if (changes.Count == 0)
         {
@@ -85,11 +92,14 @@ internal sealed class NamespaceKernel : IDisposable
         IReadOnlyList<LinkEntry> missing = steps.Create([.. changes.Where(static c => c.After is not null)]);
 
         // IPVS refuses connections when its last destination is disabled. If clients must wait instead, the rules for that come first.
-        bool beginsToWait = changes.Any(static c => c.After is RulesEntry after
-            && after.Rules.Where(static r => r.IsForWaiting).Except((c.Before as RulesEntry)?.Rules ?? []).Any());
+        bool beginsToWait = changes.Any(static c =>
+            c.After is RulesEntry after && after.Rules.Where(static r => r.IsForWaiting).Except((c.Before as RulesEntry)?.Rules ?? []).Any()
+        );
         bool IsLate(KernelChange change) => beginsToWait && change.Before is not null && KernelSteps.IsDisabling(change);
         steps.ApplyIpvs([.. changes.Where(c => !IsLate(c))]);
-        foreach (KernelChange change in changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry))
+        foreach (
+            KernelChange change in changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry)
+        )
         {
             Try(failures, () => Set(change));
         }
@@ -186,12 +196,19 @@ internal sealed class NamespaceKernel : IDisposable
         IReadOnlyList<Link> all = _links.GetLinks();
         var names = all.ToDictionary(static l => l.Index, static l => l.Name);
         Dictionary<int, Link> links = all.Where(IsOwned).ToDictionary(static l => l.Index);
-        entries.AddRange(links.Values.Select(l =>
-            new LinkEntry(l.Name, l.Kind, l.Mtu, l.Address, l.Master == 0 ? "" : names.GetValueOrDefault(l.Master, "?"))
+        entries.AddRange(
+            links.Values.Select(l => new LinkEntry(
+                l.Name,
+                l.Kind,
+                l.Mtu,
+                l.Address,
+                l.Master == 0 ? "" : names.GetValueOrDefault(l.Master, "?")
+            )
             {
                 IsUp = l.IsUp,
                 Tunnel = l.Tunnel,
-            }));
+            })
+        );
         HashSet<IPAddress> onLoopback = [.. desired.OfType<AddressEntry>().Where(static a => a.Link == "lo").Select(static a => a.Address)];
         foreach (LinkAddress a in _links.GetAddresses())
         {
@@ -203,11 +220,24 @@ internal sealed class NamespaceKernel : IDisposable
             }
         }
 
-        entries.AddRange(_links.GetRoutes().Where(r => r.Gateway is not null && links.ContainsKey(r.Link))
-            .Select(r => new RouteEntry(r.Destination, r.Gateway!, names[r.Link])));
-        entries.AddRange(_links.GetNeighbours().Where(n => links.ContainsKey(n.Link)).Select(n => new NeighbourEntry(names[n.Link], n.Address, n.LinkAddress)));
-        entries.AddRange(_links.GetFdbEntries().Where(f => links.ContainsKey(f.Link))
-            .Select(f => new ForwardingEntry(names[f.Link], f.LinkAddress, f.Remote)));
+        entries.AddRange(
+            _links
+                .GetRoutes()
+                .Where(r => r.Gateway is not null && links.ContainsKey(r.Link))
+                .Select(r => new RouteEntry(r.Destination, r.Gateway!, names[r.Link]))
+        );
+        entries.AddRange(
+            _links
+                .GetNeighbours()
+                .Where(n => links.ContainsKey(n.Link))
+                .Select(n => new NeighbourEntry(names[n.Link], n.Address, n.LinkAddress))
+        );
+        entries.AddRange(
+            _links
+                .GetFdbEntries()
+                .Where(f => links.ContainsKey(f.Link))
+                .Select(f => new ForwardingEntry(names[f.Link], f.LinkAddress, f.Remote))
+        );
 
         // These entries do not exist as separate objects in the kernel, so they cannot be read.
         entries.AddRange(desired.OfType<BackendEntry>());
@@ -254,6 +284,9 @@ internal sealed class NamespaceKernel : IDisposable
 
         IReadOnlyList<IpvsServiceStatus> services = Ipvs.GetServices();
         entries.AddRange(services.Select(static s => new ServiceEntry(s.Service)));
-        entries.AddRange(Ipvs.GetDestinations(services.Select(static s => s.Service.Key)).Select(static d => new DestinationEntry(d.Service, d.Destination)));
+        entries.AddRange(
+            Ipvs.GetDestinations(services.Select(static s => s.Service.Key))
+                .Select(static d => new DestinationEntry(d.Service, d.Destination))
+        );
     }
 }

@@ -29,7 +29,8 @@ internal sealed class NamespaceRules : IDisposable
     {
         (_namespace, _owner, _backend) = (ns, owner, backend);
         _generation = backend == IptablesBackend.Legacy ? null : ns.Run(static () => new RuleGeneration());
-        _tables = backend == IptablesBackend.Legacy ? [new LegacyRuleTables(ns, isIPv6: false), new LegacyRuleTables(ns, isIPv6: true)] : null;
+        _tables =
+            backend == IptablesBackend.Legacy ? [new LegacyRuleTables(ns, isIPv6: false), new LegacyRuleTables(ns, isIPv6: true)] : null;
         if (backend is { } iptables)
         {
             _iptables = [new IptablesClient(ns, Prefix, iptables), new IptablesClient(ns, Prefix, iptables, isIPv6: true)];
@@ -148,21 +149,20 @@ internal sealed class NamespaceRules : IDisposable
     }
 
     /// <summary>Reads the rules of one address family in the format of the tool. Null if there are none.</summary>
-    public string? ReadText(bool isIPv6) => _nft is not null
-        ? _nft.Read(Table(new RulesEntry(isIPv6, [])))
-        : Iptables(isIPv6).GetState() is { Length: > 0 } told ? told : null;
+    public string? ReadText(bool isIPv6) =>
+        _nft is not null ? _nft.Read(Table(new RulesEntry(isIPv6, [])))
+        : Iptables(isIPv6).GetState() is { Length: > 0 } told ? told
+        : null;
 
     /// <summary>Checks whether other programs have rules for forwarded packets.</summary>
-    public bool HasOtherForwardRules(bool isIPv6) => _nft is not null
-        ? _nft.HasOtherForwardRules(Table(new RulesEntry(isIPv6, [])))
-        : Iptables(isIPv6).HasOtherForwardRules();
+    public bool HasOtherForwardRules(bool isIPv6) =>
+        _nft is not null ? _nft.HasOtherForwardRules(Table(new RulesEntry(isIPv6, []))) : Iptables(isIPv6).HasOtherForwardRules();
 
     /// <summary>
     /// Checks whether this package already restricts forwarded packets, for this owner or another one (<see cref="PacketHook.ForwardLast"/>).
     /// </summary>
-    public bool IsForwardingRestricted(bool isIPv6) => _nft is not null
-        ? _nft.HasChainOfAnyOwner("forward-last")
-        : Iptables(isIPv6).HasChainOfAnyOwner("FORWARD-LAST");
+    public bool IsForwardingRestricted(bool isIPv6) =>
+        _nft is not null ? _nft.HasChainOfAnyOwner("forward-last") : Iptables(isIPv6).HasChainOfAnyOwner("FORWARD-LAST");
 
     private string? GetExpectedText(RulesEntry entry)
     {

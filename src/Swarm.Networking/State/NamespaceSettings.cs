@@ -23,8 +23,15 @@ internal static class NamespaceSettings
         }
 
         string value = File.ReadAllText(path).Trim();
-        return desired.IsMinimum && long.TryParse(value, out long current) && current >= long.Parse(desired.Value, CultureInfo.InvariantCulture)
-            ? desired : desired with { Value = value };
+        return
+            desired.IsMinimum
+            && long.TryParse(value, out long current)
+            && current >= long.Parse(desired.Value, CultureInfo.InvariantCulture)
+            ? desired
+            : desired with
+            {
+                Value = value,
+            };
     }
 
     /// <summary>Writes a setting.</summary>

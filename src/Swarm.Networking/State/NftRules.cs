@@ -50,7 +50,9 @@ internal static class NftRules
         PacketRule[] marks = [.. rules.Where(IsMarkByAddress)];
         if (marks.Length > 1)
         {
-            IEnumerable<string> map = marks.Select(static r => $"{r.Destination!.Value.BaseAddress} : {((PacketAction.SetMark)r.Action).Mark}");
+            IEnumerable<string> map = marks.Select(static r =>
+                $"{r.Destination!.Value.BaseAddress} : {((PacketAction.SetMark)r.Action).Mark}"
+            );
             yield return $"meta mark set {family} daddr map {{ {string.Join(", ", map)} }}";
         }
 
@@ -64,7 +66,8 @@ internal static class NftRules
     }
 
     private static bool IsMarkByAddress(PacketRule rule) =>
-        rule.Action is PacketAction.SetMark && rule.Destination is { } to
+        rule.Action is PacketAction.SetMark
+        && rule.Destination is { } to
         && to.PrefixLength == (to.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32)
         && rule == new PacketRule(rule.Hook, rule.Action) { Destination = rule.Destination };
 
@@ -91,21 +94,27 @@ internal static class NftRules
         return text.Append(Write(rule.Action, family)).ToString();
     }
 
-    private static string Write(PacketAction action, string family) => action switch
-    {
-        PacketAction.Accept => "accept",
-        PacketAction.AcceptForwarded => string.Create(CultureInfo.InvariantCulture, $"meta mark set meta mark or {PacketAction.ForwardedMark} accept"),
-        PacketAction.Drop => "drop",
-        PacketAction.Report report => string.Create(
-            CultureInfo.InvariantCulture, $"limit rate {PacketAction.Report.MaxPerSecond}/second log prefix \"{report.Text}\" group {PacketLog.Group}"),
-        PacketAction.Statement statement => statement.Text,
-        PacketAction.SetMark mark => string.Create(CultureInfo.InvariantCulture, $"meta mark set {mark.Mark}"),
-        PacketAction.TranslateSource { Address: null, Port: 0 } => "masquerade",
-        PacketAction.TranslateSource from => $"snat to {Target(from.Address, from.Port)}",
-        PacketAction.Redirect { Targets: [var only] } => $"dnat to {Target(only.Address, only.Port)}",
-        PacketAction.Redirect to => Balance(to, family),
-        _ => throw new NotSupportedException($"nftables does not support {action}"),
-    };
+    private static string Write(PacketAction action, string family) =>
+        action switch
+        {
+            PacketAction.Accept => "accept",
+            PacketAction.AcceptForwarded => string.Create(
+                CultureInfo.InvariantCulture,
+                $"meta mark set meta mark or {PacketAction.ForwardedMark} accept"
+            ),
+            PacketAction.Drop => "drop",
+            PacketAction.Report report => string.Create(
+                CultureInfo.InvariantCulture,
+                $"limit rate {PacketAction.Report.MaxPerSecond}/second log prefix \"{report.Text}\" group {PacketLog.Group}"
+            ),
+            PacketAction.Statement statement => statement.Text,
+            PacketAction.SetMark mark => string.Create(CultureInfo.InvariantCulture, $"meta mark set {mark.Mark}"),
+            PacketAction.TranslateSource { Address: null, Port: 0 } => "masquerade",
+            PacketAction.TranslateSource from => $"snat to {Target(from.Address, from.Port)}",
+            PacketAction.Redirect { Targets: [var only] } => $"dnat to {Target(only.Address, only.Port)}",
+            PacketAction.Redirect to => Balance(to, family),
+            _ => throw new NotSupportedException($"nftables does not support {action}"),
+        };
 
     // Each target gets a range of numbers as large as its weight. The number of a connection is a counter, or a hash of the client's
     // address.
@@ -116,10 +125,16 @@ internal static class NftRules
         foreach (PacketTarget target in to.Targets)
         {
             string range = target.Weight == 1 ? $"{total}" : $"{total}-{total + target.Weight - 1}";
-            map.Append(CultureInfo.InvariantCulture, $"{(total > 0 ? ", " : "")}{range} : {target.Address}{(target.Port > 0 ? $" . {target.Port}" : "")}");
+            map.Append(
+                CultureInfo.InvariantCulture,
+                $"{(total > 0 ? ", " : "")}{range} : {target.Address}{(target.Port > 0 ? $" . {target.Port}" : "")}"
+            );
             total += target.Weight;
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"dnat to {(to.IsSticky ? $"jhash {family} saddr" : "numgen inc")} mod {total} map {{ {map} }}");
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"dnat to {(to.IsSticky ? $"jhash {family} saddr" : "numgen inc")} mod {total} map {{ {map} }}"
+        );
     }
 }

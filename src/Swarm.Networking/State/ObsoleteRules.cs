@@ -25,7 +25,9 @@ internal static class ObsoleteRules
         (HashSet<string> tables, bool hasLegacy) = ns.Run(static () => (Tables(), HasLegacy()));
         if (used is not null && tables.Contains(owner))
         {
-            Try(() => Array.ForEach((NftFamily[])[NftFamily.IPv4, NftFamily.IPv6], f => new NftClient(ns).Remove(new NftTable(f, owner, []))));
+            Try(() =>
+                Array.ForEach((NftFamily[])[NftFamily.IPv4, NftFamily.IPv6], f => new NftClient(ns).Remove(new NftTable(f, owner, [])))
+            );
         }
 
         foreach (IptablesBackend other in (IptablesBackend[])[IptablesBackend.Legacy, IptablesBackend.Nft])
@@ -45,13 +47,12 @@ internal static class ObsoleteRules
         {
             work();
         }
-        catch (FirewallException)
-        {
-        }
+        catch (FirewallException) { }
     }
 
     private static bool HasLegacy() =>
-        ((string[])["ip_tables_names", "ip6_tables_names"]).Select(static n => "/proc/thread-self/net/" + n)
+        ((string[])["ip_tables_names", "ip6_tables_names"])
+            .Select(static n => "/proc/thread-self/net/" + n)
             .Any(static f => File.Exists(f) && File.ReadAllText(f).Length > 0);
 
     private static HashSet<string> Tables()

@@ -142,12 +142,13 @@ internal readonly record struct PacketTarget(IPAddress Address, ushort Port, int
 /// <summary>The parts of the text of a rule that are the same for nftables and iptables.</summary>
 internal static class RuleText
 {
-    public static string Target(IPAddress? address, ushort port) => (address, port) switch
-    {
-        (null, _) => string.Create(CultureInfo.InvariantCulture, $":{port}"),
-        (_, 0) => address.ToString(),
-        _ => new IPEndPoint(address, port).ToString(),
-    };
+    public static string Target(IPAddress? address, ushort port) =>
+        (address, port) switch
+        {
+            (null, _) => string.Create(CultureInfo.InvariantCulture, $":{port}"),
+            (_, 0) => address.ToString(),
+            _ => new IPEndPoint(address, port).ToString(),
+        };
 
     public static void Add(StringBuilder text, bool isUsed, FormattableString match)
     {

@@ -34,8 +34,10 @@ internal static class StaleConnections
 
         // Connections without a redirect end at this host, so their reply source is the original destination.
         using ConntrackClient connections = ns.Run(static () => new ConntrackClient());
-        IEnumerable<IPEndPoint> unanswered = connections.GetConnections()
-            .Where(static c => c.Original.Protocol == ProtocolType.Udp && c.Reply.Source.Equals(c.Original.Destination)).Select(static c => c.Reply.Source);
+        IEnumerable<IPEndPoint> unanswered = connections
+            .GetConnections()
+            .Where(static c => c.Original.Protocol == ProtocolType.Udp && c.Reply.Source.Equals(c.Original.Destination))
+            .Select(static c => c.Reply.Source);
         foreach (IPEndPoint at in unanswered.Distinct().Where(a => added.Any(r => Matches(a, r.Port, r.Destination))).ToArray())
         {
             connections.Remove(at.Address, ProtocolType.Udp, (ushort)at.Port);
@@ -45,7 +47,10 @@ internal static class StaleConnections
     private static bool Matches(IPEndPoint at, ushort port, IPNetwork? destination) =>
         (port == 0 || port == at.Port) && (destination is not { } to || to.Contains(at.Address));
 
-    private static IEnumerable<(ushort Port, IPNetwork? Destination)> GetRedirects(RulesEntry? entry) => (entry?.Rules ?? [])
-        .Where(static r => r is { Action: PacketAction.Redirect, Hook: PacketHook.TranslateArriving, Protocol: IpvsProtocol.Udp or IpvsProtocol.Any })
-        .Select(static r => (r.Port, r.Destination));
+    private static IEnumerable<(ushort Port, IPNetwork? Destination)> GetRedirects(RulesEntry? entry) =>
+        (entry?.Rules ?? [])
+            .Where(static r =>
+                r is { Action: PacketAction.Redirect, Hook: PacketHook.TranslateArriving, Protocol: IpvsProtocol.Udp or IpvsProtocol.Any }
+            )
+            .Select(static r => (r.Port, r.Destination));
 }

@@ -68,8 +68,10 @@ public sealed class RaftInitialState
 
         if (!members.Voters.Contains(member) || members.IsJoint)
         {
-            throw new InvalidOperationException($"member {member} cannot form a new group: after entry {log.LastIndex}, the members " +
-                $"are {members}. Use a member that is a voter.");
+            throw new InvalidOperationException(
+                $"member {member} cannot form a new group: after entry {log.LastIndex}, the members "
+                    + $"are {members}. Use a member that is a voter."
+            );
         }
 
         // Remove the members one at a time, as a leader does. Members with SwarmKit that read this log later support no other changes.
@@ -82,7 +84,12 @@ public sealed class RaftInitialState
             .. log.Slice(log.FirstIndex, last + 1, long.MaxValue).Span,
             .. changes.Select(change => new LogEntry(term, ++last, change.Encode(), EntryType.ConfChange)),
         ];
-        return new RaftInitialState { HardState = new HardState(term, member, last), Snapshot = Snapshot, Entries = entries };
+        return new RaftInitialState
+        {
+            HardState = new HardState(term, member, last),
+            Snapshot = Snapshot,
+            Entries = entries,
+        };
     }
 
     internal RaftLog OpenLog()
@@ -99,11 +106,18 @@ public sealed class RaftInitialState
         (ulong baseIndex, ulong baseTerm) = (Snapshot.Index, Snapshot.Term);
         if (entries.Length > 0 && entries[0].Index > Snapshot.Index + 1)
         {
-            throw new ArgumentException($"the log starts at entry {entries[0].Index}, but the snapshot ends at {Snapshot.Index}.", nameof(Entries));
+            throw new ArgumentException(
+                $"the log starts at entry {entries[0].Index}, but the snapshot ends at {Snapshot.Index}.",
+                nameof(Entries)
+            );
         }
 
-        if (entries.Length > 0 && entries[0].Index <= Snapshot.Index && entries[^1].Index >= Snapshot.Index
-            && entries[(int)(Snapshot.Index - entries[0].Index)].Term != Snapshot.Term)
+        if (
+            entries.Length > 0
+            && entries[0].Index <= Snapshot.Index
+            && entries[^1].Index >= Snapshot.Index
+            && entries[(int)(Snapshot.Index - entries[0].Index)].Term != Snapshot.Term
+        )
         {
             // A crash happened while this snapshot from the leader replaced the log.
             entries = [];

@@ -37,7 +37,14 @@ internal sealed partial class RaftMachine
             case MessageType.MsgHeartbeat:
                 MeasureHeartbeat(m);
                 Log.CommitTo(m.Commit);
-                Send(new RaftMessage { Type = MessageType.MsgHeartbeatResp, To = m.From, Context = m.Context });
+                Send(
+                    new RaftMessage
+                    {
+                        Type = MessageType.MsgHeartbeatResp,
+                        To = m.From,
+                        Context = m.Context,
+                    }
+                );
                 break;
             default:
                 InstallSnapshot(m);
@@ -84,7 +91,14 @@ internal sealed partial class RaftMachine
         if (m.Index < Log.Committed)
         {
             // This is an old message. All entries that are committed here match for certain.
-            SendAfterPersist(new RaftMessage { Type = MessageType.MsgAppResp, To = m.From, Index = Log.Committed });
+            SendAfterPersist(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgAppResp,
+                    To = m.From,
+                    Index = Log.Committed,
+                }
+            );
             return;
         }
 
@@ -92,29 +106,45 @@ internal sealed partial class RaftMachine
         {
             ulong last = m.Index + (ulong)m.Entries.Length;
             Log.CommitTo(Math.Min(m.Commit, last));
-            SendAfterPersist(new RaftMessage { Type = MessageType.MsgAppResp, To = m.From, Index = last });
+            SendAfterPersist(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgAppResp,
+                    To = m.From,
+                    Index = last,
+                }
+            );
             return;
         }
 
         // Suggest a position where the logs may match. They cannot match where the term of this log is higher than the leader's term
         // (paper, end of §5.3).
         (ulong hint, ulong hintTerm) = Log.LastAtOrBelow(Math.Min(m.Index, Log.LastIndex), m.LogTerm);
-        Send(new RaftMessage
-        {
-            Type = MessageType.MsgAppResp,
-            To = m.From,
-            Index = m.Index,
-            Reject = true,
-            RejectHint = hint,
-            LogTerm = hintTerm,
-        });
+        Send(
+            new RaftMessage
+            {
+                Type = MessageType.MsgAppResp,
+                To = m.From,
+                Index = m.Index,
+                Reject = true,
+                RejectHint = hint,
+                LogTerm = hintTerm,
+            }
+        );
     }
 
     private void InstallSnapshot(in RaftMessage m)
     {
         SnapshotMetadata snapshot = m.Snapshot!;
         bool taken = TryRestore(snapshot);
-        SendAfterPersist(new RaftMessage { Type = MessageType.MsgAppResp, To = m.From, Index = taken ? Log.LastIndex : Log.Committed });
+        SendAfterPersist(
+            new RaftMessage
+            {
+                Type = MessageType.MsgAppResp,
+                To = m.From,
+                Index = taken ? Log.LastIndex : Log.Committed,
+            }
+        );
     }
 
     private bool TryRestore(SnapshotMetadata snapshot)

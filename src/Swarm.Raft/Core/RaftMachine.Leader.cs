@@ -234,7 +234,14 @@ internal sealed partial class RaftMachine
             return ProposalResult.NoLeader;
         }
 
-        Send(new RaftMessage { Type = MessageType.MsgProp, To = Leader, Entries = new[] { new LogEntry(0, 0, data, type) } });
+        Send(
+            new RaftMessage
+            {
+                Type = MessageType.MsgProp,
+                To = Leader,
+                Entries = new[] { new LogEntry(0, 0, data, type) },
+            }
+        );
         return ProposalResult.Accepted;
     }
 
@@ -274,15 +281,17 @@ internal sealed partial class RaftMachine
         }
 
         member.MustSendOnce = false;
-        Send(new RaftMessage
-        {
-            Type = MessageType.MsgApp,
-            To = member.Id,
-            Index = previous,
-            LogTerm = previousTerm,
-            Entries = entries,
-            Commit = commit,
-        });
+        Send(
+            new RaftMessage
+            {
+                Type = MessageType.MsgApp,
+                To = member.Id,
+                Index = previous,
+                LogTerm = previousTerm,
+                Entries = entries,
+                Commit = commit,
+            }
+        );
         member.CommitSent = Math.Max(member.CommitSent, Math.Min(commit, previous + (ulong)entries.Length));
         if (!entries.IsEmpty || member.State == ProgressState.Probe)
         {
@@ -310,7 +319,14 @@ internal sealed partial class RaftMachine
         }
 
         member.BecomeSnapshot(Log.Snapshot.Index);
-        Send(new RaftMessage { Type = MessageType.MsgSnap, To = member.Id, Snapshot = Log.Snapshot });
+        Send(
+            new RaftMessage
+            {
+                Type = MessageType.MsgSnap,
+                To = member.Id,
+                Snapshot = Log.Snapshot,
+            }
+        );
         return false;
     }
 
@@ -323,13 +339,15 @@ internal sealed partial class RaftMachine
             if (member.Id != Id)
             {
                 // Do not send a commit index above the last matching entry: the log of the member may differ there.
-                Send(new RaftMessage
-                {
-                    Type = MessageType.MsgHeartbeat,
-                    To = member.Id,
-                    Commit = Math.Min(member.Match, Log.Committed),
-                    Context = round,
-                });
+                Send(
+                    new RaftMessage
+                    {
+                        Type = MessageType.MsgHeartbeat,
+                        To = member.Id,
+                        Commit = Math.Min(member.Match, Log.Committed),
+                        Context = round,
+                    }
+                );
             }
         }
     }

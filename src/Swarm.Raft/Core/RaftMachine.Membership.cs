@@ -21,8 +21,11 @@ internal sealed partial class RaftMachine
 
         // Only one change can be in progress: a quorum without knowledge of the first change could commit the second one (thesis §4.1). If
         // none is in progress, the configuration does not change before this change. So an impossible change can be rejected now.
-        if (PendingConfIndex > Log.Applied || (change.Changes.Count == 0 && !Tracker.Configuration.IsJoint)
-            || !MembershipChange.TryApply(Tracker.Configuration, change, out _))
+        if (
+            PendingConfIndex > Log.Applied
+            || (change.Changes.Count == 0 && !Tracker.Configuration.IsJoint)
+            || !MembershipChange.TryApply(Tracker.Configuration, change, out _)
+        )
         {
             return ProposalResult.ChangeNotAllowed;
         }
@@ -81,7 +84,12 @@ internal sealed partial class RaftMachine
 
         // Do not do this during a leadership transfer: the successor may not have the new entry yet, and could lose the election for this
         // reason.
-        if (Role == RaftRole.Leader && TransferTarget == 0 && Tracker.Configuration is { AutoLeave: true, IsJoint: true } && PendingConfIndex <= Log.Applied)
+        if (
+            Role == RaftRole.Leader
+            && TransferTarget == 0
+            && Tracker.Configuration is { AutoLeave: true, IsJoint: true }
+            && PendingConfIndex <= Log.Applied
+        )
         {
             // The entry has no data, so the limit for proposals cannot delay it.
             Log.Append(new LogEntry(Term, Log.LastIndex + 1, default, EntryType.ConfChangeV2));
@@ -96,7 +104,14 @@ internal sealed partial class RaftMachine
         {
             if (Leader != 0)
             {
-                Send(new RaftMessage { Type = MessageType.MsgTransferLeader, To = Leader, From = id });
+                Send(
+                    new RaftMessage
+                    {
+                        Type = MessageType.MsgTransferLeader,
+                        To = Leader,
+                        From = id,
+                    }
+                );
             }
 
             return;

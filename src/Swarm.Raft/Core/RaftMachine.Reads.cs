@@ -50,7 +50,14 @@ internal sealed partial class RaftMachine
                 return false;
             }
 
-            Send(new RaftMessage { Type = MessageType.MsgReadIndex, To = Leader, Entries = new[] { new LogEntry(0, 0, context) } });
+            Send(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgReadIndex,
+                    To = Leader,
+                    Entries = new[] { new LogEntry(0, 0, context) },
+                }
+            );
             return true;
         }
 
@@ -143,8 +150,12 @@ internal sealed partial class RaftMachine
 
     private void Accept(PendingRead read)
     {
-        bool leased = _options.ReadMode == ReadMode.Lease && !_mayBeSuperseded && TransferTarget == 0
-            && _leaseFrom != long.MinValue && _ticks - _leaseFrom < LeaseTicks;
+        bool leased =
+            _options.ReadMode == ReadMode.Lease
+            && !_mayBeSuperseded
+            && TransferTarget == 0
+            && _leaseFrom != long.MinValue
+            && _ticks - _leaseFrom < LeaseTicks;
         if (leased)
         {
             RespondToRead(read);
@@ -178,13 +189,15 @@ internal sealed partial class RaftMachine
         }
         else
         {
-            Send(new RaftMessage
-            {
-                Type = MessageType.MsgReadIndexResp,
-                To = read.From,
-                Index = read.Index,
-                Entries = new[] { new LogEntry(0, 0, read.Context) },
-            });
+            Send(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgReadIndexResp,
+                    To = read.From,
+                    Index = read.Index,
+                    Entries = new[] { new LogEntry(0, 0, read.Context) },
+                }
+            );
         }
     }
 

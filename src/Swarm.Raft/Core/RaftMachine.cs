@@ -36,7 +36,10 @@ internal sealed partial class RaftMachine
         (Term, Vote) = (state.HardState.Term, state.HardState.Vote);
         if (Log.LastTerm > Term)
         {
-            throw new ArgumentException($"the log has an entry of term {Log.LastTerm}, but the hard state has the lower term {Term}.", nameof(state));
+            throw new ArgumentException(
+                $"the log has an entry of term {Log.LastTerm}, but the hard state has the lower term {Term}.",
+                nameof(state)
+            );
         }
 
         BecomeFollower(Term, 0);

@@ -33,9 +33,17 @@ public sealed class RawNode
 
     /// <summary>Gets whether there is work to do. <see cref="TakeReady"/> returns this work.</summary>
     public bool HasReady =>
-        _now.Count > 0 || _afterPersist.Count > 0 || _machine.AppendsDue || _machine.RoundDue || _machine.HasReadStates
-        || _machine.Log.Writing < _machine.Log.LastIndex || HasCommitted || HasSnapshot || _machine.HardState != _hardState
-        || _machine.SoftState != _softState || _machine.VoteForSelf != 0;
+        _now.Count > 0
+        || _afterPersist.Count > 0
+        || _machine.AppendsDue
+        || _machine.RoundDue
+        || _machine.HasReadStates
+        || _machine.Log.Writing < _machine.Log.LastIndex
+        || HasCommitted
+        || HasSnapshot
+        || _machine.HardState != _hardState
+        || _machine.SoftState != _softState
+        || _machine.VoteForSelf != 0;
 
     /// <summary>Gets the id of the leader; 0 if no leader is known.</summary>
     public ulong Leader => _machine.Leader;
@@ -56,12 +64,20 @@ public sealed class RawNode
     public ConfState Configuration => _machine.Tracker.Configuration;
 
     /// <summary>Gets the complete status of the member: a new object for each call.</summary>
-    public RaftStatus Status => new()
-    {
-        Id = _machine.Id, HardState = _machine.HardState, SoftState = _machine.SoftState, Configuration = Configuration,
-        FirstIndex = _machine.Log.FirstIndex, LastIndex = LastIndex, LastTerm = _machine.Log.LastTerm, Applied = _machine.Log.Applied,
-        TransferTarget = _machine.TransferTarget, Members = Role == RaftRole.Leader ? MemberStatuses() : [],
-    };
+    public RaftStatus Status =>
+        new()
+        {
+            Id = _machine.Id,
+            HardState = _machine.HardState,
+            SoftState = _machine.SoftState,
+            Configuration = Configuration,
+            FirstIndex = _machine.Log.FirstIndex,
+            LastIndex = LastIndex,
+            LastTerm = _machine.Log.LastTerm,
+            Applied = _machine.Log.Applied,
+            TransferTarget = _machine.TransferTarget,
+            Members = Role == RaftRole.Leader ? MemberStatuses() : [],
+        };
 
     /// <summary>
     /// Gets whether the program should create a new snapshot. True on a leader if a new member needs a snapshot, but the
@@ -121,7 +137,8 @@ public sealed class RawNode
     {
         ConfChangeV2 change = MembershipChange.Of(entry);
         return entry.Index > _machine.Log.RestoredTo && MembershipChange.TryApply(Configuration, change, out _)
-            ? _machine.ApplyConfChange(change) : Configuration;
+            ? _machine.ApplyConfChange(change)
+            : Configuration;
     }
 
     /// <summary>
@@ -287,8 +304,10 @@ public sealed class RawNode
         if (snapshot.Index > log.Applied || snapshot.Index < log.Snapshot.Index)
         {
             throw new ArgumentException(
-                $"the snapshot cannot end at entry {snapshot.Index}: it must end between {log.Snapshot.Index}, the end of the latest " +
-                $"snapshot, and {log.Applied}, the last applied entry.", nameof(snapshot));
+                $"the snapshot cannot end at entry {snapshot.Index}: it must end between {log.Snapshot.Index}, the end of the latest "
+                    + $"snapshot, and {log.Applied}, the last applied entry.",
+                nameof(snapshot)
+            );
         }
 
         log.Compact(snapshot, Math.Clamp(keepFrom, 1, snapshot.Index + 1));
@@ -312,8 +331,12 @@ public sealed class RawNode
             Progress member = _machine.Tracker.Members[i];
             statuses[i] = new MemberStatus
             {
-                Id = member.Id, Match = member.Match, Next = member.Next, State = member.State,
-                RecentActive = member.RecentActive || member.WasActive, IsLearner = Configuration.IsLearner(member.Id),
+                Id = member.Id,
+                Match = member.Match,
+                Next = member.Next,
+                State = member.State,
+                RecentActive = member.RecentActive || member.WasActive,
+                IsLearner = Configuration.IsLearner(member.Id),
             };
         }
 
@@ -364,7 +387,8 @@ internal static class MessageCheck
 
     private static void CheckEntries(in RaftMessage m)
     {
-        ulong index = m.Index, term = m.LogTerm;
+        ulong index = m.Index,
+            term = m.LogTerm;
         foreach (LogEntry entry in m.Entries.Span)
         {
             if (entry.Index != index + 1 || entry.Term < term || entry.Term > m.Term)

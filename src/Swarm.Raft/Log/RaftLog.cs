@@ -14,7 +14,14 @@ internal sealed class RaftLog
     private ulong _baseIndex;
     private ulong _baseTerm;
 
-    internal RaftLog(SnapshotMetadata snapshot, ulong baseIndex, ulong baseTerm, ReadOnlySpan<LogEntry> entries, ulong committed, ulong applied)
+    internal RaftLog(
+        SnapshotMetadata snapshot,
+        ulong baseIndex,
+        ulong baseTerm,
+        ReadOnlySpan<LogEntry> entries,
+        ulong committed,
+        ulong applied
+    )
     {
         Snapshot = snapshot;
         _baseIndex = baseIndex;
@@ -170,8 +177,9 @@ internal sealed class RaftLog
         if (index > LastIndex)
         {
             throw new RaftStateException(
-                $"the leader reports that entry {index} is committed, but the log of this member ends at {LastIndex}. This member lost " +
-                "entries, or another process uses its id");
+                $"the leader reports that entry {index} is committed, but the log of this member ends at {LastIndex}. This member lost "
+                    + "entries, or another process uses its id"
+            );
         }
 
         Committed = Math.Max(Committed, index);
@@ -216,8 +224,10 @@ internal sealed class RaftLog
 
         if (index < Applied || index > Applying)
         {
-            throw new RaftStateException($"entry {index} cannot be applied now: the last applied entry is {Applied}, and the last " +
-                $"entry that was passed to the program is {Applying}");
+            throw new RaftStateException(
+                $"entry {index} cannot be applied now: the last applied entry is {Applied}, and the last "
+                    + $"entry that was passed to the program is {Applying}"
+            );
         }
 
         Applied = index;
@@ -300,8 +310,9 @@ internal sealed class RaftLog
         if (from <= Committed)
         {
             throw new RaftStateException(
-                $"the leader sent a different entry {from}, but this entry is already committed here (commit index {Committed}). One " +
-                "of the two logs is damaged");
+                $"the leader sent a different entry {from}, but this entry is already committed here (commit index {Committed}). One "
+                    + "of the two logs is damaged"
+            );
         }
 
         if (from <= LastIndex)

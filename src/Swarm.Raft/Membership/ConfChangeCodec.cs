@@ -44,17 +44,27 @@ internal static class ConfChangeCodec
 
     internal static ConfChange Decode(ReadOnlySpan<byte> data)
     {
-        ulong id = 0, type = 0, node = 0;
+        ulong id = 0,
+            type = 0,
+            node = 0;
         ReadOnlyMemory<byte> context = default;
-        for (int at = 0; at < data.Length;)
+        for (int at = 0; at < data.Length; )
         {
             (int field, ulong number, ReadOnlySpan<byte> bytes) = Next(data, ref at, out bool isBytes);
             switch (field, isBytes)
             {
-                case (1, false): id = number; break;
-                case (2, false): type = number; break;
-                case (3, false): node = number; break;
-                case (4, true): context = bytes.ToArray(); break;
+                case (1, false):
+                    id = number;
+                    break;
+                case (2, false):
+                    type = number;
+                    break;
+                case (3, false):
+                    node = number;
+                    break;
+                case (4, true):
+                    context = bytes.ToArray();
+                    break;
             }
         }
 
@@ -66,14 +76,20 @@ internal static class ConfChangeCodec
         ulong transition = 0;
         var changes = new List<ConfChangeSingle>();
         ReadOnlyMemory<byte> context = default;
-        for (int at = 0; at < data.Length;)
+        for (int at = 0; at < data.Length; )
         {
             (int field, ulong number, ReadOnlySpan<byte> bytes) = Next(data, ref at, out bool isBytes);
             switch (field, isBytes)
             {
-                case (1, false): transition = number; break;
-                case (2, true): changes.Add(Single(bytes)); break;
-                case (3, true): context = bytes.ToArray(); break;
+                case (1, false):
+                    transition = number;
+                    break;
+                case (2, true):
+                    changes.Add(Single(bytes));
+                    break;
+                case (3, true):
+                    context = bytes.ToArray();
+                    break;
             }
         }
 
@@ -84,23 +100,29 @@ internal static class ConfChangeCodec
 
     private static ConfChangeSingle Single(ReadOnlySpan<byte> data)
     {
-        ulong type = 0, node = 0;
-        for (int at = 0; at < data.Length;)
+        ulong type = 0,
+            node = 0;
+        for (int at = 0; at < data.Length; )
         {
             (int field, ulong number, _) = Next(data, ref at, out bool isBytes);
             switch (field, isBytes)
             {
-                case (1, false): type = number; break;
-                case (2, false): node = number; break;
+                case (1, false):
+                    type = number;
+                    break;
+                case (2, false):
+                    node = number;
+                    break;
             }
         }
 
         return new ConfChangeSingle(TypeOf(type), node);
     }
 
-    private static ConfChangeType TypeOf(ulong number) => number <= (ulong)ConfChangeType.AddLearnerNode
-        ? (ConfChangeType)number
-        : throw new FormatException($"a membership change has the unknown type {number}");
+    private static ConfChangeType TypeOf(ulong number) =>
+        number <= (ulong)ConfChangeType.AddLearnerNode
+            ? (ConfChangeType)number
+            : throw new FormatException($"a membership change has the unknown type {number}");
 
     private static Field Next(ReadOnlySpan<byte> data, ref int at, out bool isBytes)
     {

@@ -14,7 +14,10 @@ public sealed class ConfChangeV2
     /// <param name="transition">The way in which the changes take effect.</param>
     /// <param name="context">Data of the program.</param>
     public ConfChangeV2(
-        IEnumerable<ConfChangeSingle> changes, ConfChangeTransition transition = ConfChangeTransition.Auto, ReadOnlyMemory<byte> context = default)
+        IEnumerable<ConfChangeSingle> changes,
+        ConfChangeTransition transition = ConfChangeTransition.Auto,
+        ReadOnlyMemory<byte> context = default
+    )
     {
         _changes = [.. changes];
         Transition = transition;

@@ -22,8 +22,12 @@ public sealed class ConfState : IEquatable<ConfState>
     /// <param name="learnersNext">The outgoing voters that become learners when the joint configuration ends. Null: none.</param>
     /// <param name="autoLeave">True if the leader leaves the joint configuration automatically, as soon as possible.</param>
     public ConfState(
-        IEnumerable<ulong> voters, IEnumerable<ulong>? learners = null, IEnumerable<ulong>? votersOutgoing = null,
-        IEnumerable<ulong>? learnersNext = null, bool autoLeave = false)
+        IEnumerable<ulong> voters,
+        IEnumerable<ulong>? learners = null,
+        IEnumerable<ulong>? votersOutgoing = null,
+        IEnumerable<ulong>? learnersNext = null,
+        bool autoLeave = false
+    )
     {
         _voters = Sorted(voters);
         _learners = Sorted(learners ?? []);
@@ -72,8 +76,11 @@ public sealed class ConfState : IEquatable<ConfState>
 
     /// <inheritdoc/>
     public bool Equals(ConfState? other) =>
-        other is not null && AutoLeave == other.AutoLeave && _voters.AsSpan().SequenceEqual(other._voters)
-        && _learners.AsSpan().SequenceEqual(other._learners) && _votersOutgoing.AsSpan().SequenceEqual(other._votersOutgoing)
+        other is not null
+        && AutoLeave == other.AutoLeave
+        && _voters.AsSpan().SequenceEqual(other._voters)
+        && _learners.AsSpan().SequenceEqual(other._learners)
+        && _votersOutgoing.AsSpan().SequenceEqual(other._votersOutgoing)
         && _learnersNext.AsSpan().SequenceEqual(other._learnersNext);
 
     /// <inheritdoc/>

@@ -5,7 +5,13 @@ namespace Swarm.Raft;
 
 /// <summary>Updates the state of the program, completes the proposals and reads that depend on it, and notifies the observer.</summary>
 internal sealed class ApplyQueue(
-    RaftNode node, RawNode core, IRaftStorage storage, IRaftStateMachine machine, IRaftObserver? observer, SnapshotMetadata start)
+    RaftNode node,
+    RawNode core,
+    IRaftStorage storage,
+    IRaftStateMachine machine,
+    IRaftObserver? observer,
+    SnapshotMetadata start
+)
 {
     private readonly Lock _gate = new();
     private readonly AppendedProposals _proposals = new(node);
@@ -151,8 +157,12 @@ internal sealed class ApplyQueue(
     {
         // The members must be known before the change is reported, as for a membership change.
         _members = snapshot.Configuration;
-        using (Stream content = storage.OpenSnapshot(snapshot)
-            ?? throw new InvalidDataException($"the snapshot with the last entry {snapshot.Index} of term {snapshot.Term} does not exist."))
+        using (
+            Stream content = storage.OpenSnapshot(snapshot)
+                ?? throw new InvalidDataException(
+                    $"the snapshot with the last entry {snapshot.Index} of term {snapshot.Term} does not exist."
+                )
+        )
         {
             machine.Restore(snapshot, content);
         }

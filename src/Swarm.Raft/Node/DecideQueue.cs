@@ -208,7 +208,8 @@ internal sealed class DecideQueue
 
     private bool Propose(PendingProposal proposal)
     {
-        bool misplaced = proposal.OnlyIndex != 0
+        bool misplaced =
+            proposal.OnlyIndex != 0
             && (_core.Role != RaftRole.Leader || _core.Term != proposal.OnlyTerm || _core.LastIndex + 1 != proposal.OnlyIndex);
         ProposalResult result = misplaced || _core.Role != RaftRole.Leader ? ProposalResult.NoLeader : Append(proposal);
         if (result == ProposalResult.Accepted)
@@ -225,16 +226,18 @@ internal sealed class DecideQueue
                 ProposalResult.ChangeNotAllowed => RaftErrorCode.ChangeNotAllowed,
                 _ => RaftErrorCode.NotLeader,
             },
-            _core.Leader);
+            _core.Leader
+        );
         return false;
     }
 
-    private ProposalResult Append(PendingProposal proposal) => proposal.Type switch
-    {
-        EntryType.ConfChange => _core.ProposeConfChange(ConfChange.Decode(proposal.Data.Span)),
-        EntryType.ConfChangeV2 => _core.ProposeConfChange(ConfChangeV2.Decode(proposal.Data.Span)),
-        _ => _core.Propose(proposal.Data),
-    };
+    private ProposalResult Append(PendingProposal proposal) =>
+        proposal.Type switch
+        {
+            EntryType.ConfChange => _core.ProposeConfChange(ConfChange.Decode(proposal.Data.Span)),
+            EntryType.ConfChangeV2 => _core.ProposeConfChange(ConfChangeV2.Decode(proposal.Data.Span)),
+            _ => _core.Propose(proposal.Data),
+        };
 
     private void ProcessReady(in Ready ready)
     {
@@ -264,8 +267,12 @@ internal sealed class DecideQueue
             _node.Applying.Post(new ApplyWork { Entries = ready.Committed });
         }
 
-        bool nothingToWrite = ready.Entries.Length == 0 && ready.HardState is null && ready.Snapshot is null
-            && ready.MessagesAfterPersist.Length == 0 && ready.VoteForSelf == 0;
+        bool nothingToWrite =
+            ready.Entries.Length == 0
+            && ready.HardState is null
+            && ready.Snapshot is null
+            && ready.MessagesAfterPersist.Length == 0
+            && ready.VoteForSelf == 0;
         if (nothingToWrite)
         {
             _core.Persisted(ready);

@@ -26,16 +26,21 @@ internal static class MembershipRules
 
     internal static bool IsLastVoter(RaftStatus status, ulong id) => status.Configuration.Voters is [var only] && only == id;
 
-    internal static ulong[] VotersAfter(RaftStatus status, ConfChangeType change, ulong id) => change switch
-    {
-        ConfChangeType.AddNode => [.. status.Configuration.Voters.Union([id])],
-        ConfChangeType.RemoveNode => [.. status.Configuration.Voters.Except([id])],
-        _ => [.. status.Configuration.Voters],
-    };
+    internal static ulong[] VotersAfter(RaftStatus status, ConfChangeType change, ulong id) =>
+        change switch
+        {
+            ConfChangeType.AddNode => [.. status.Configuration.Voters.Union([id])],
+            ConfChangeType.RemoveNode => [.. status.Configuration.Voters.Except([id])],
+            _ => [.. status.Configuration.Voters],
+        };
 
     /// <summary>Finds the active voter with the most entries, except the leader. Returns 0 if there is none.</summary>
     internal static ulong FindSuccessor(RaftStatus status) =>
-        status.Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner).OrderByDescending(static m => m.Match).FirstOrDefault().Id;
+        status
+            .Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner)
+            .OrderByDescending(static m => m.Match)
+            .FirstOrDefault()
+            .Id;
 
     /// <summary>Returns the next change with which a leader replaces a member that lost its directory.</summary>
     /// <param name="status">The status of the leader.</param>

@@ -39,7 +39,8 @@ internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type)
 }
 
 /// <summary>A proposal whose caller sees the applied entry. Only a failure is reported to this caller.</summary>
-internal sealed class ReportedProposal(ReadOnlyMemory<byte> data, EntryType type, Action<RaftErrorCode> rejected) : PendingProposal(data, type)
+internal sealed class ReportedProposal(ReadOnlyMemory<byte> data, EntryType type, Action<RaftErrorCode> rejected)
+    : PendingProposal(data, type)
 {
     internal override void Applied(object? result)
     {

@@ -32,14 +32,16 @@ public sealed class RaftException : Exception
     /// <summary>Gets the id of the current leader; 0 if it is unknown.</summary>
     public ulong Leader { get; }
 
-    private static string Describe(RaftErrorCode code, ulong leader) => code switch
-    {
-        RaftErrorCode.NotLeader when leader != 0 => $"This member is not the leader. Send the request to member {leader}.",
-        RaftErrorCode.NotLeader => "This member is not the leader, and no leader is known now. Try again later.",
-        RaftErrorCode.OutcomeUnknown => "The leadership changed during this request. It may have been executed. Read the state before you try again.",
-        RaftErrorCode.Busy => "Too many requests are waiting on this member. Try again later.",
-        RaftErrorCode.ChangeNotAllowed => "The members cannot be changed in this way now. Another membership change may be in " +
-            "progress. Try again later.",
-        _ => "The member has stopped. Requests in progress may have been executed. Start the member again.",
-    };
+    private static string Describe(RaftErrorCode code, ulong leader) =>
+        code switch
+        {
+            RaftErrorCode.NotLeader when leader != 0 => $"This member is not the leader. Send the request to member {leader}.",
+            RaftErrorCode.NotLeader => "This member is not the leader, and no leader is known now. Try again later.",
+            RaftErrorCode.OutcomeUnknown =>
+                "The leadership changed during this request. It may have been executed. Read the state before you try again.",
+            RaftErrorCode.Busy => "Too many requests are waiting on this member. Try again later.",
+            RaftErrorCode.ChangeNotAllowed => "The members cannot be changed in this way now. Another membership change may be in "
+                + "progress. Try again later.",
+            _ => "The member has stopped. Requests in progress may have been executed. Start the member again.",
+        };
 }

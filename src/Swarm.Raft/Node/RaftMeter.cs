@@ -21,32 +21,64 @@ internal static class RaftMeter
     // The references are weak: a simulated member that crashes is never removed.
     private static readonly ConditionalWeakTable<RaftNode, object> Running = [];
 
-    public static ObservableGauge<long> Term { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.term", static () => Read(static n => (long)n.Term), "{term}", "Current term of the member");
+    public static ObservableGauge<long> Term { get; } =
+        Meter.CreateObservableGauge("swarm.raft.term", static () => Read(static n => (long)n.Term), "{term}", "Current term of the member");
 
-    public static ObservableGauge<long> Leading { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.leading", static () => Read(static n => n.LeadingTerm > 0 ? 1 : 0), "{member}", "1 if the member leads, otherwise 0");
+    public static ObservableGauge<long> Leading { get; } =
+        Meter.CreateObservableGauge(
+            "swarm.raft.leading",
+            static () => Read(static n => n.LeadingTerm > 0 ? 1 : 0),
+            "{member}",
+            "1 if the member leads, otherwise 0"
+        );
 
-    public static ObservableGauge<long> Applied { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.applied", static () => Read(static n => (long)n.AppliedIndex), "{entry}", "Index of the last applied entry");
+    public static ObservableGauge<long> Applied { get; } =
+        Meter.CreateObservableGauge(
+            "swarm.raft.applied",
+            static () => Read(static n => (long)n.AppliedIndex),
+            "{entry}",
+            "Index of the last applied entry"
+        );
 
-    public static ObservableGauge<long> Waiting { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.requests.waiting", static () => Read(static n => n.Inbox.Waiting), "{request}", "Proposals and reads in progress");
+    public static ObservableGauge<long> Waiting { get; } =
+        Meter.CreateObservableGauge(
+            "swarm.raft.requests.waiting",
+            static () => Read(static n => n.Inbox.Waiting),
+            "{request}",
+            "Proposals and reads in progress"
+        );
 
-    public static ObservableGauge<long> DiskSize { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.disk.size", static () => Read(static n => n.BytesOnDisk), "By", "Size of the log and the snapshots at the last write");
+    public static ObservableGauge<long> DiskSize { get; } =
+        Meter.CreateObservableGauge(
+            "swarm.raft.disk.size",
+            static () => Read(static n => n.BytesOnDisk),
+            "By",
+            "Size of the log and the snapshots at the last write"
+        );
 
     public static Counter<long> Elections { get; } =
         Meter.CreateCounter<long>("swarm.raft.elections", "{election}", "Successful elections that the member observed");
 
-    public static Histogram<double> CommitDuration { get; } = Meter.CreateHistogram(
-        "swarm.raft.commit.duration", "s", "Time from a proposal until the leader has applied its entry", null, Durations);
+    public static Histogram<double> CommitDuration { get; } =
+        Meter.CreateHistogram(
+            "swarm.raft.commit.duration",
+            "s",
+            "Time from a proposal until the leader has applied its entry",
+            null,
+            Durations
+        );
 
-    public static Histogram<double> WriteDuration { get; } = Meter.CreateHistogram(
-        "swarm.raft.write.duration", "s", "Duration of a write to the log, with its flush to the disk", null, Durations);
+    public static Histogram<double> WriteDuration { get; } =
+        Meter.CreateHistogram(
+            "swarm.raft.write.duration",
+            "s",
+            "Duration of a write to the log, with its flush to the disk",
+            null,
+            Durations
+        );
 
-    public static Histogram<double> SnapshotDuration { get; } = Meter.CreateHistogram(
-        "swarm.raft.snapshot.duration", "s", "Time to write a snapshot of the member's state", null, Durations);
+    public static Histogram<double> SnapshotDuration { get; } =
+        Meter.CreateHistogram("swarm.raft.snapshot.duration", "s", "Time to write a snapshot of the member's state", null, Durations);
 
     /// <summary>Adds a member that starts.</summary>
     public static void Add(RaftNode node) => Running.AddOrUpdate(node, node.Labels);

@@ -40,7 +40,8 @@ public sealed class RaftNode : IAsyncDisposable
         IRaftTransport transport,
         IRaftObserver? observer = null,
         RaftWorkQueues? workQueues = null,
-        TimeProvider? time = null)
+        TimeProvider? time = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(initial);
@@ -106,8 +107,8 @@ public sealed class RaftNode : IAsyncDisposable
     internal long? BytesOnDisk => _storage.BytesOnDisk;
 
     /// <summary>The labels of all metrics of this member.</summary>
-    internal KeyValuePair<string, object?>[] Labels => field ??=
-        [new("swarm.raft.group", Options.Group), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
+    internal KeyValuePair<string, object?>[] Labels =>
+        field ??= [new("swarm.raft.group", Options.Group), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
 
     /// <summary>Starts the member.</summary>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>
@@ -266,8 +267,9 @@ public sealed class RaftNode : IAsyncDisposable
         if (Options.Core.ReadMode == ReadMode.Lease && interval != Options.TickInterval)
         {
             throw new InvalidOperationException(
-                $"With lease reads, all members must always use the same tick interval. It is {Options.TickInterval} and cannot be " +
-                $"changed to {interval}.");
+                $"With lease reads, all members must always use the same tick interval. It is {Options.TickInterval} and cannot be "
+                    + $"changed to {interval}."
+            );
         }
 
         Inbox.Call(() => Deciding.SetTickInterval(interval));
@@ -396,7 +398,8 @@ public sealed class RaftNode : IAsyncDisposable
         }
     }
 
-    internal void RecordTime(Histogram<double> histogram, long started) => histogram.Record(Time.GetElapsedTime(started).TotalSeconds, Labels);
+    internal void RecordTime(Histogram<double> histogram, long started) =>
+        histogram.Record(Time.GetElapsedTime(started).TotalSeconds, Labels);
 
     /// <summary>Passes messages to the transport. The decide queue and the write queue call this method.</summary>
     internal void Send(ReadOnlySpan<RaftMessage> messages)

@@ -49,7 +49,11 @@ public sealed class RaftNodeOptions
     {
         ArgumentNullException.ThrowIfNull(Core);
         Core.Validate();
-        Check(TickInterval >= TimeSpan.FromMilliseconds(1) && TickInterval <= TimeSpan.FromMinutes(1), nameof(TickInterval), "must be from 1 ms to 1 min");
+        Check(
+            TickInterval >= TimeSpan.FromMilliseconds(1) && TickInterval <= TimeSpan.FromMinutes(1),
+            nameof(TickInterval),
+            "must be from 1 ms to 1 min"
+        );
         Check(MaxWaiting >= 1, nameof(MaxWaiting), "must be at least 1");
         Check(MaxReceived >= 1, nameof(MaxReceived), "must be at least 1");
         Check(SnapshotEntries >= 1, nameof(SnapshotEntries), "must be at least 1");

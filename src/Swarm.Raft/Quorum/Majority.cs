@@ -48,7 +48,8 @@ internal static class Majority
             return VoteResult.Won;
         }
 
-        int yes = 0, open = 0;
+        int yes = 0,
+            open = 0;
         foreach (ulong id in voters)
         {
             bool? answer = said(id);
@@ -57,7 +58,9 @@ internal static class Majority
         }
 
         int needed = (voters.Length / 2) + 1;
-        return yes >= needed ? VoteResult.Won : yes + open >= needed ? VoteResult.Pending : VoteResult.Lost;
+        return yes >= needed ? VoteResult.Won
+            : yes + open >= needed ? VoteResult.Pending
+            : VoteResult.Lost;
     }
 }
 

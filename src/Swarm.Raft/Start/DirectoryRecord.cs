@@ -71,14 +71,26 @@ internal sealed record DirectoryRecord(ulong Directory)
         var initial = new RaftInitialState();
         if (Id != 0 && IsFirst(configuredId))
         {
-            initial = RaftInitialState.Bootstrap([.. First.Select(
-                static m => new ConfChange(ConfChangeType.AddNode, m.Key, Encoding.UTF8.GetBytes(m.Value.Address)))]);
-            disk.Append(new Ready { Entries = initial.Entries, HardState = initial.HardState, MustSync = true });
+            initial = RaftInitialState.Bootstrap([
+                .. First.Select(static m => new ConfChange(ConfChangeType.AddNode, m.Key, Encoding.UTF8.GetBytes(m.Value.Address))),
+            ]);
+            disk.Append(
+                new Ready
+                {
+                    Entries = initial.Entries,
+                    HardState = initial.HardState,
+                    MustSync = true,
+                }
+            );
         }
         else if (Id != 0 && Id != configuredId && disk.LastIndex > 0)
         {
             throw new LogCorruptedException(
-                directory, 0, $"it contains the log of another member than {Id}", "Delete the directory, then start this program again.");
+                directory,
+                0,
+                $"it contains the log of another member than {Id}",
+                "Delete the directory, then start this program again."
+            );
         }
 
         Write(files, directory);
@@ -163,7 +175,12 @@ internal sealed record DirectoryRecord(ulong Directory)
             throw new FormatException("it was written by another version of this program");
         }
 
-        var record = new DirectoryRecord(from.UInt64()) { History = from.UInt64(), Id = from.UInt64(), KnowsGroup = from.Byte() != 0 };
+        var record = new DirectoryRecord(from.UInt64())
+        {
+            History = from.UInt64(),
+            Id = from.UInt64(),
+            KnowsGroup = from.Byte() != 0,
+        };
         var first = ImmutableSortedDictionary.CreateBuilder<ulong, FirstMember>();
         for (int i = from.Count(20); i > 0; i--)
         {

@@ -80,12 +80,18 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
         ulong[] lost =
         [
             // Another program can have the earlier address of a voter that moved. And a first member may not have started yet.
-            .. newest.Members.Where(m => m.CanVote && reports.ContainsKey(m.Address)
-                && !reports.Values.Any(r => r.Record.Id == m.Id || newest.Record.IsFirst(m.Id, r.Record.Directory))).Select(static m => m.Id),
+            .. newest
+                .Members.Where(m =>
+                    m.CanVote
+                    && reports.ContainsKey(m.Address)
+                    && !reports.Values.Any(r => r.Record.Id == m.Id || newest.Record.IsFirst(m.Id, r.Record.Directory))
+                )
+                .Select(static m => m.Id),
         ];
         var voters = new ConfState(
             newest.Members.Where(static m => m.IsVoter).Select(static m => m.Id),
-            votersOutgoing: newest.Members.Where(static m => m.IsOutgoingVoter).Select(static m => m.Id));
+            votersOutgoing: newest.Members.Where(static m => m.IsOutgoingVoter).Select(static m => m.Id)
+        );
         return Majority.Vote(voters, id => !lost.Contains(id)) == VoteResult.Lost ? lost : [];
     }
 

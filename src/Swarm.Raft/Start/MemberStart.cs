@@ -52,11 +52,16 @@ internal sealed class MemberStart
     internal bool IsDecided => Record.Id != 0;
 
     /// <summary>Gets the addresses of the members to ask.</summary>
-    internal IEnumerable<string> Peers => _configured.Values.Concat(_reports.Values.SelectMany(static r => r.Members).Select(static m => m.Address))
-        .Where(a => a.Length > 0 && a != _address).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal);
+    internal IEnumerable<string> Peers =>
+        _configured
+            .Values.Concat(_reports.Values.SelectMany(static r => r.Members).Select(static m => m.Address))
+            .Where(a => a.Length > 0 && a != _address)
+            .Distinct(StringComparer.Ordinal)
+            .Order(StringComparer.Ordinal);
 
     /// <summary>Gets the configured ids of the members that did not respond to the last question.</summary>
-    internal IReadOnlyList<ulong> Missing => [.. _configured.Where(m => m.Key != _id && !_reports.ContainsKey(m.Value)).Select(static m => m.Key)];
+    internal IReadOnlyList<ulong> Missing =>
+        [.. _configured.Where(m => m.Key != _id && !_reports.ContainsKey(m.Value)).Select(static m => m.Key)];
 
     /// <summary>Gets the last reports, by address.</summary>
     internal IReadOnlyDictionary<string, MemberReport> Reports => _reports;
@@ -142,7 +147,14 @@ internal sealed class MemberStart
         }
         else if (member.Leader != 0 && member.Members.Any(m => m.Id == _id || (m.Address == _address && _address.Length > 0)))
         {
-            Change(Record with { History = other.History, Id = Record.Directory, First = ImmutableSortedDictionary<ulong, FirstMember>.Empty });
+            Change(
+                Record with
+                {
+                    History = other.History,
+                    Id = Record.Directory,
+                    First = ImmutableSortedDictionary<ulong, FirstMember>.Empty,
+                }
+            );
         }
         else if (!Record.KnowsGroup)
         {
@@ -157,7 +169,10 @@ internal sealed class MemberStart
         bool isAccepted = true;
         foreach ((ulong id, string address) in _configured)
         {
-            DirectoryRecord? record = id == _id ? Record : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record : null;
+            DirectoryRecord? record =
+                id == _id ? Record
+                : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record
+                : null;
             if (record is null)
             {
                 return;

@@ -4,9 +4,7 @@ namespace Swarm.Raft.Storage;
 /// <summary>Reads and checks the complete content of a directory. It changes nothing.</summary>
 internal sealed class DiskContents
 {
-    private DiskContents()
-    {
-    }
+    private DiskContents() { }
 
     /// <summary>The log; null if there is no log yet.</summary>
     internal LogRecovery? Log { get; private init; }
@@ -73,8 +71,10 @@ internal sealed class DiskContents
             if (Log is null)
             {
                 throw new LogCorruptedException(
-                    Path.Combine(directory, FileNames.Segment(1)), 0, "the log is missing: the directory contains the snapshot " +
-                        $"{name}, but no segment");
+                    Path.Combine(directory, FileNames.Segment(1)),
+                    0,
+                    "the log is missing: the directory contains the snapshot " + $"{name}, but no segment"
+                );
             }
 
             bool isMarked = index == mark.Index && term == mark.Term;
@@ -115,8 +115,11 @@ internal sealed class DiskContents
             using var reader = new SnapshotReadStream(files.Open(path, writable: false), cipher);
             if (reader.Metadata.Index != index || reader.Metadata.Term != term)
             {
-                throw new LogCorruptedException(path, FileHeader.Size, $"the file contains the snapshot {reader.Metadata}, but has the " +
-                    "name of another one");
+                throw new LogCorruptedException(
+                    path,
+                    FileHeader.Size,
+                    $"the file contains the snapshot {reader.Metadata}, but has the " + "name of another one"
+                );
             }
 
             reader.Verify();

@@ -9,8 +9,8 @@ public sealed class LogCorruptedException : IOException
 {
     /// <summary>The default remedy.</summary>
     internal const string RestoreOrRejoin =
-        "Restore the directory from a backup of this member that was taken while the member was stopped. Or, if a majority of the other " +
-        "members is healthy, remove this member from the group, delete its directory, and add it again. No data is lost then.";
+        "Restore the directory from a backup of this member that was taken while the member was stopped. Or, if a majority of the other "
+        + "members is healthy, remove this member from the group, delete its directory, and add it again. No data is lost then.";
 
     /// <summary>Creates the exception.</summary>
     /// <param name="file">The file.</param>

@@ -19,7 +19,13 @@ public sealed class LogIOException : IOException
     /// <param name="errorNumber">The error number of the system (errno); 0 if it is unknown.</param>
     /// <param name="innerException">The cause.</param>
     public LogIOException(
-        DiskOperation operation, string file, long offset, string reason, int errorNumber = 0, Exception? innerException = null)
+        DiskOperation operation,
+        string file,
+        long offset,
+        string reason,
+        int errorNumber = 0,
+        Exception? innerException = null
+    )
         : base($"{Describe(operation)} {file}{FormatOffset(operation, offset)}: {reason}", innerException)
     {
         Operation = operation;
@@ -50,21 +56,22 @@ public sealed class LogIOException : IOException
     /// <summary>Gets whether the file does not exist.</summary>
     internal bool IsMissing => ErrorNumber == NoSuchFile;
 
-    private static string Describe(DiskOperation operation) => operation switch
-    {
-        DiskOperation.Open => "cannot open",
-        DiskOperation.Create => "cannot create",
-        DiskOperation.Read => "cannot read",
-        DiskOperation.Write => "cannot write",
-        DiskOperation.Flush => "cannot make durable (fsync)",
-        DiskOperation.SetLength => "cannot change the length of",
-        DiskOperation.Rename => "cannot rename",
-        DiskOperation.Delete => "cannot delete",
-        DiskOperation.List => "cannot list",
-        DiskOperation.SyncDirectory => "cannot make durable (fsync) the directory",
-        DiskOperation.Lock => "cannot lock",
-        _ => "cannot encrypt for",
-    };
+    private static string Describe(DiskOperation operation) =>
+        operation switch
+        {
+            DiskOperation.Open => "cannot open",
+            DiskOperation.Create => "cannot create",
+            DiskOperation.Read => "cannot read",
+            DiskOperation.Write => "cannot write",
+            DiskOperation.Flush => "cannot make durable (fsync)",
+            DiskOperation.SetLength => "cannot change the length of",
+            DiskOperation.Rename => "cannot rename",
+            DiskOperation.Delete => "cannot delete",
+            DiskOperation.List => "cannot list",
+            DiskOperation.SyncDirectory => "cannot make durable (fsync) the directory",
+            DiskOperation.Lock => "cannot lock",
+            _ => "cannot encrypt for",
+        };
 
     private static string FormatOffset(DiskOperation operation, long offset) =>
         operation is DiskOperation.Read or DiskOperation.Write or DiskOperation.Encrypt ? $" at offset {offset}" : "";

@@ -11,10 +11,12 @@ public sealed class LogKeyException : IOException
     /// <param name="offset">The position in the file, in bytes.</param>
     /// <param name="keyId">The id of the missing key; 0 if the data is not encrypted.</param>
     public LogKeyException(string file, long offset, uint keyId)
-        : base(keyId == 0
-            ? $"{file} is not encrypted at offset {offset}, but the program uses a cipher. Open this directory without a cipher."
-            : $"{file} is encrypted at offset {offset} with key {keyId}, which the cipher does not have. Nothing is damaged. " +
-              "Add the keys of this directory to the cipher.")
+        : base(
+            keyId == 0
+                ? $"{file} is not encrypted at offset {offset}, but the program uses a cipher. Open this directory without a cipher."
+                : $"{file} is encrypted at offset {offset} with key {keyId}, which the cipher does not have. Nothing is damaged. "
+                    + "Add the keys of this directory to the cipher."
+        )
     {
         File = file;
         Offset = offset;

@@ -11,7 +11,11 @@ public sealed partial class RaftDisk
     /// <param name="files">The file system. Null: the files of this machine.</param>
     /// <returns>The snapshot.</returns>
     public static SnapshotReadStream OpenSnapshot(
-        string directory, SnapshotMetadata snapshot, ILogCipher? cipher = null, IBlockFileSystem? files = null)
+        string directory,
+        SnapshotMetadata snapshot,
+        ILogCipher? cipher = null,
+        IBlockFileSystem? files = null
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         ArgumentNullException.ThrowIfNull(snapshot);
@@ -95,7 +99,9 @@ public sealed partial class RaftDisk
         if (metadata.Index > _log.LastIndex)
         {
             throw new ArgumentException(
-                $"the snapshot ends at entry {metadata.Index}, but the log ends at {_log.LastIndex}.", nameof(metadata));
+                $"the snapshot ends at entry {metadata.Index}, but the log ends at {_log.LastIndex}.",
+                nameof(metadata)
+            );
         }
 
         keepFrom = Math.Max(Math.Min(keepFrom, metadata.Index + 1), old.KeepFrom);
@@ -213,7 +219,10 @@ public sealed partial class RaftDisk
     public IReadOnlyList<uint> KeysInUse()
     {
         ThrowIfStopped();
-        uint[] keys = [.. _log.Segments.SelectMany(s => s.Keys).Concat(_snapshots.GetUsage().Keys).Concat(_deletions.Keys).Distinct().Order()];
+        uint[] keys =
+        [
+            .. _log.Segments.SelectMany(s => s.Keys).Concat(_snapshots.GetUsage().Keys).Concat(_deletions.Keys).Distinct().Order(),
+        ];
         try
         {
             _deletions.SyncRemovals(_options.Directory);
@@ -242,8 +251,10 @@ public sealed partial class RaftDisk
         SnapshotFile file = FindComplete(snapshot);
         if (snapshot.Index < _log.Mark.Index)
         {
-            throw new ArgumentException($"a snapshot that ends at entry {snapshot.Index} cannot replace a newer snapshot up to entry " +
-                $"{_log.Mark.Index}.", nameof(snapshot));
+            throw new ArgumentException(
+                $"a snapshot that ends at entry {snapshot.Index} cannot replace a newer snapshot up to entry " + $"{_log.Mark.Index}.",
+                nameof(snapshot)
+            );
         }
 
         _log.Check(entries, hardState ?? _log.HardState, snapshot.Index, snapshot.Index);

@@ -33,8 +33,13 @@ public sealed partial class RaftDisk : IDisposable
     private volatile int _keepOldSnapshots;
 
     private RaftDisk(
-        RaftDiskOptions options, ILogCipher cipher, IBlockFileSystem files, IDisposable directoryLock, LogIdentity identity,
-        out RaftRecovery recovered)
+        RaftDiskOptions options,
+        ILogCipher cipher,
+        IBlockFileSystem files,
+        IDisposable directoryLock,
+        LogIdentity identity,
+        out RaftRecovery recovered
+    )
     {
         (_options, _cipher, _files, _lock) = (options, cipher, files, directoryLock);
         _keepOldSnapshots = options.KeepOldSnapshots;
@@ -45,11 +50,16 @@ public sealed partial class RaftDisk : IDisposable
         if (recovered.Identity != identity)
         {
             throw new LogCorruptedException(
-                options.Directory, 0, $"it is the directory of {recovered.Identity}, not of {identity}",
-                "Use a separate directory for each member.");
+                options.Directory,
+                0,
+                $"it is the directory of {recovered.Identity}, not of {identity}",
+                "Use a separate directory for each member."
+            );
         }
 
-        _log = contents.Log is { } log ? new WriteAheadLog(files, options, cipher, log) : new WriteAheadLog(files, options, cipher, identity);
+        _log = contents.Log is { } log
+            ? new WriteAheadLog(files, options, cipher, log)
+            : new WriteAheadLog(files, options, cipher, identity);
         _snapshots.AddExisting(contents.Snapshots);
         Volatile.Write(ref _marked, _log.Mark.Index);
         _sizes.Put(recovered.State.Entries.Span);
@@ -122,7 +132,12 @@ public sealed partial class RaftDisk : IDisposable
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have. Nothing was changed.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
     public static RaftDisk Open(
-        RaftDiskOptions options, LogIdentity identity, out RaftRecovery recovered, ILogCipher? cipher = null, IBlockFileSystem? files = null)
+        RaftDiskOptions options,
+        LogIdentity identity,
+        out RaftRecovery recovered,
+        ILogCipher? cipher = null,
+        IBlockFileSystem? files = null
+    )
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(identity);
@@ -130,7 +145,9 @@ public sealed partial class RaftDisk : IDisposable
         if (identity.Member == 0 || identity.Cluster.Length > 256)
         {
             throw new ArgumentException(
-                $"{identity} is not valid: the member must not be 0, and the cluster can have at most 256 characters.", nameof(identity));
+                $"{identity} is not valid: the member must not be 0, and the cluster can have at most 256 characters.",
+                nameof(identity)
+            );
         }
 
         files ??= SystemBlockFileSystem.Instance;
@@ -163,7 +180,12 @@ public sealed partial class RaftDisk : IDisposable
         using IDisposable? directoryLock = files.Exists(path) ? files.Lock(path) : null;
         DiskContents contents = DiskContents.Read(files, directory, cipher ?? NoCipher.Instance);
         return contents.Log is null
-            ? throw new LogCorruptedException(directory, 0, "there is no log", "Use the directory that contains the *.log files of a member.")
+            ? throw new LogCorruptedException(
+                directory,
+                0,
+                "there is no log",
+                "Use the directory that contains the *.log files of a member."
+            )
             : contents.Recovery(contents.Log.Replay.Identity);
     }
 
@@ -381,8 +403,13 @@ public sealed partial class RaftDisk : IDisposable
         if (_failure is { } cause)
         {
             throw new LogIOException(
-                cause.Operation, cause.File, cause.Offset,
-                $"{cause.Reason} (this error stopped the log earlier. Remove the cause, then start the member again)", cause.ErrorNumber, cause);
+                cause.Operation,
+                cause.File,
+                cause.Offset,
+                $"{cause.Reason} (this error stopped the log earlier. Remove the cause, then start the member again)",
+                cause.ErrorNumber,
+                cause
+            );
         }
     }
 }
@@ -393,9 +420,7 @@ internal sealed class NoCipher : ILogCipher
     /// <summary>The only instance. It has no state.</summary>
     public static readonly NoCipher Instance = new();
 
-    private NoCipher()
-    {
-    }
+    private NoCipher() { }
 
     public int Overhead => 0;
 
@@ -403,7 +428,5 @@ internal sealed class NoCipher : ILogCipher
 
     public uint Encrypt(Span<byte> text, ReadOnlySpan<byte> associated) => 0;
 
-    public void Decrypt(uint keyId, Span<byte> text, ReadOnlySpan<byte> associated)
-    {
-    }
+    public void Decrypt(uint keyId, Span<byte> text, ReadOnlySpan<byte> associated) { }
 }

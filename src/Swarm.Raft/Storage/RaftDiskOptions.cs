@@ -63,14 +63,15 @@ public sealed class RaftDiskOptions
     /// </summary>
     /// <param name="directory">The directory.</param>
     /// <returns>The options.</returns>
-    public static RaftDiskOptions Embedded(string directory) => new()
-    {
-        Directory = directory,
-        SegmentBytes = 512 * 1024,
-        SegmentBytesWhenBusy = 16 * 1024 * 1024,
-        SnapshotBytes = 1024 * 1024,
-        LogBytesForSlowFollowers = 256 * 1024,
-    };
+    public static RaftDiskOptions Embedded(string directory) =>
+        new()
+        {
+            Directory = directory,
+            SegmentBytes = 512 * 1024,
+            SegmentBytesWhenBusy = 16 * 1024 * 1024,
+            SnapshotBytes = 1024 * 1024,
+            LogBytesForSlowFollowers = 256 * 1024,
+        };
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>

@@ -64,7 +64,14 @@ public sealed class RaftDiskStorage : IRaftStorage
     {
         // The hard state may include the commit of later entries. These entries are written next.
         HardState? now = hardState is { } hard ? hard with { Commit = Math.Min(hard.Commit, snapshot.Index) } : null;
-        _disk.Append(new Ready { Snapshot = snapshot, HardState = now, MustSync = true });
+        _disk.Append(
+            new Ready
+            {
+                Snapshot = snapshot,
+                HardState = now,
+                MustSync = true,
+            }
+        );
         ScheduleMaintenance();
     }
 
@@ -140,15 +147,17 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// <exception cref="InvalidOperationException">The constructor did not get the write queue.</exception>
     public void RotateSoon()
     {
-        IRaftWorkQueue writing = _writing ?? throw new InvalidOperationException(
-            "To change keys, pass the write queue to the constructor of RaftDiskStorage.");
-        writing.Post(IgnoreStopped(() =>
-        {
-            _disk.Rotate();
-            _rotation = Rotation.Started;
-            ScheduleMaintenance();
-            ContinueRotation();
-        }));
+        IRaftWorkQueue writing = _writing
+            ?? throw new InvalidOperationException("To change keys, pass the write queue to the constructor of RaftDiskStorage.");
+        writing.Post(
+            IgnoreStopped(() =>
+            {
+                _disk.Rotate();
+                _rotation = Rotation.Started;
+                ScheduleMaintenance();
+                ContinueRotation();
+            })
+        );
     }
 
     private void ContinueRotation()
@@ -183,21 +192,22 @@ public sealed class RaftDiskStorage : IRaftStorage
         }
     }
 
-    private static Action IgnoreStopped(Action work) => () =>
-    {
-        try
+    private static Action IgnoreStopped(Action work) =>
+        () =>
         {
-            work();
-        }
-        catch (LogIOException)
-        {
-            // The disk has stopped. The next write reports the reason.
-        }
-        catch (ObjectDisposedException)
-        {
-            // The member has stopped.
-        }
-    };
+            try
+            {
+                work();
+            }
+            catch (LogIOException)
+            {
+                // The disk has stopped. The next write reports the reason.
+            }
+            catch (ObjectDisposedException)
+            {
+                // The member has stopped.
+            }
+        };
 
     private enum Rotation
     {

@@ -60,13 +60,17 @@ public sealed class RaftRecovery
             if (TruncatedFile is not null)
             {
                 string entries = TruncatedEntries == 0 ? "" : $" with {TruncatedEntries} entries";
-                losses.Add($"{TruncatedFile}: the last {TruncatedBytes} bytes{entries} are incomplete and were removed. " +
-                    "This is normal after a power failure. Otherwise, check the disk of this machine");
+                losses.Add(
+                    $"{TruncatedFile}: the last {TruncatedBytes} bytes{entries} are incomplete and were removed. "
+                        + "This is normal after a power failure. Otherwise, check the disk of this machine"
+                );
             }
 
             if (DamagedSnapshot is { } snapshot)
             {
-                losses.Add($"{snapshot.File} is damaged and was replaced by an older snapshot and the log: {snapshot.Finding}. Check the disk of this machine");
+                losses.Add(
+                    $"{snapshot.File} is damaged and was replaced by an older snapshot and the log: {snapshot.Finding}. Check the disk of this machine"
+                );
             }
 
             return losses;

@@ -42,12 +42,13 @@ internal sealed class Progress(ulong id, Inflights inflights)
     /// <summary>The latest round of heartbeats that the member confirmed.</summary>
     internal ulong RoundConfirmed { get; set; }
 
-    internal bool IsPaused => State switch
-    {
-        ProgressState.Probe => ProbeSent,
-        ProgressState.Replicate => Inflights.IsFull,
-        _ => true,
-    };
+    internal bool IsPaused =>
+        State switch
+        {
+            ProgressState.Probe => ProbeSent,
+            ProgressState.Replicate => Inflights.IsFull,
+            _ => true,
+        };
 
     /// <summary>Resets all information for a new leader, whose own log ends at <paramref name="lastIndex"/>.</summary>
     internal void Reset(ulong lastIndex, bool self)

@@ -54,7 +54,9 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
 
         if (from.Byte() is var version && version != Version)
         {
-            throw new FormatException($"The other member uses version {version} of the connection, but this member supports only version {Version}.");
+            throw new FormatException(
+                $"The other member uses version {version} of the connection, but this member supports only version {Version}."
+            );
         }
 
         var kind = (ConnectionKind)from.Byte();
@@ -69,6 +71,8 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
 
         var hello = new Hello(kind, name, history, sender, receiver, Encoding.UTF8.GetString(from.Bytes().Span));
         from.End();
-        return Enum.IsDefined(kind) ? hello : throw new FormatException($"The other member opened a connection of the unknown kind {(byte)kind}.");
+        return Enum.IsDefined(kind)
+            ? hello
+            : throw new FormatException($"The other member opened a connection of the unknown kind {(byte)kind}.");
     }
 }

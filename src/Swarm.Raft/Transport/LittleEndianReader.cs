@@ -29,7 +29,10 @@ internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
         for (int i = 0; i < ids.Length; i++)
         {
             ulong id = UInt64();
-            ids[i] = id > last ? id : throw new FormatException($"A Raft message is not valid at byte {_at - 8}: member {id} follows member {last}.");
+            ids[i] =
+                id > last
+                    ? id
+                    : throw new FormatException($"A Raft message is not valid at byte {_at - 8}: member {id} follows member {last}.");
             last = id;
         }
 
@@ -42,7 +45,9 @@ internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
         uint count = UInt32();
         return count <= (data.Length - _at) / itemBytes
             ? (int)count
-            : throw new FormatException($"A Raft message is incomplete: {count} items were expected at byte {_at}, but only {data.Length - _at} bytes follow.");
+            : throw new FormatException(
+                $"A Raft message is incomplete: {count} items were expected at byte {_at}, but only {data.Length - _at} bytes follow."
+            );
     }
 
     internal readonly void End()
@@ -57,7 +62,9 @@ internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
     {
         if (count > data.Length - _at)
         {
-            throw new FormatException($"A Raft message is incomplete: {count} bytes were expected at byte {_at}, but only {data.Length - _at} follow.");
+            throw new FormatException(
+                $"A Raft message is incomplete: {count} bytes were expected at byte {_at}, but only {data.Length - _at} follow."
+            );
         }
 
         ReadOnlyMemory<byte> taken = data.Slice(_at, count);

@@ -13,12 +13,17 @@ internal static class MemberAddress
     {
         ArgumentNullException.ThrowIfNull(text);
         int colon = text.LastIndexOf(':');
-        if (colon > 0 && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) && port > 0)
+        if (
+            colon > 0
+            && ushort.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
+            && port > 0
+        )
         {
             string host = text[..colon];
             switch (Uri.CheckHostName(host))
             {
-                case UriHostNameType.IPv4 or UriHostNameType.IPv6 when IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port == port:
+                case UriHostNameType.IPv4
+                or UriHostNameType.IPv6 when IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port == port:
                     return address;
                 case UriHostNameType.Dns:
                     return new DnsEndPoint(host, port);
@@ -30,9 +35,10 @@ internal static class MemberAddress
 
     /// <summary>Returns the address on which this machine must listen. Looks up a host name.</summary>
     /// <exception cref="System.Net.Sockets.SocketException">The host name is unknown.</exception>
-    internal static IPEndPoint ParseLocal(string text) => Parse(text) switch
-    {
-        DnsEndPoint name => new IPEndPoint(Dns.GetHostAddresses(name.Host)[0], name.Port),
-        EndPoint address => (IPEndPoint)address,
-    };
+    internal static IPEndPoint ParseLocal(string text) =>
+        Parse(text) switch
+        {
+            DnsEndPoint name => new IPEndPoint(Dns.GetHostAddresses(name.Host)[0], name.Port),
+            EndPoint address => (IPEndPoint)address,
+        };
 }

@@ -100,7 +100,9 @@ public sealed class RaftAddresses
         using var from = new BinaryReader(input, Encoding.UTF8, leaveOpen: true);
         if (from.ReadByte() is var version && version != FormatVersion)
         {
-            throw new InvalidDataException($"The addresses of the members have format {version}, but this program supports only format {FormatVersion}.");
+            throw new InvalidDataException(
+                $"The addresses of the members have format {version}, but this program supports only format {FormatVersion}."
+            );
         }
 
         var members = ImmutableSortedDictionary.CreateBuilder<ulong, string>();

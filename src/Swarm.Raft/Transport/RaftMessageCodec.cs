@@ -61,8 +61,13 @@ public static class RaftMessageCodec
         var to = new SpanWriter(output.GetSpan((int)size));
         to.Byte(Version);
         to.Byte((byte)message.Type);
-        to.Byte((byte)((message.Reject ? Reject : 0) | (message.Snapshot is null ? 0 : HasSnapshot)
-            | (message.Snapshot is { Configuration.AutoLeave: true } ? AutoLeave : 0)));
+        to.Byte(
+            (byte)(
+                (message.Reject ? Reject : 0)
+                | (message.Snapshot is null ? 0 : HasSnapshot)
+                | (message.Snapshot is { Configuration.AutoLeave: true } ? AutoLeave : 0)
+            )
+        );
         to.UInt64(message.To);
         to.UInt64(message.From);
         to.UInt64(message.Term);
@@ -108,13 +113,19 @@ public static class RaftMessageCodec
         var from = new LittleEndianReader(data);
         if (from.Byte() is var version && version != Version)
         {
-            throw new FormatException($"A Raft message has version {version}, but this program supports only version {Version}. " +
-                "Use the same version of Swarm.Raft on all members.");
+            throw new FormatException(
+                $"A Raft message has version {version}, but this program supports only version {Version}. "
+                    + "Use the same version of Swarm.Raft on all members."
+            );
         }
 
         byte type = from.Byte();
         byte flags = from.Byte();
-        if (!Enum.IsDefined((MessageType)type) || flags > (Reject | HasSnapshot | AutoLeave) || (flags & (HasSnapshot | AutoLeave)) == AutoLeave)
+        if (
+            !Enum.IsDefined((MessageType)type)
+            || flags > (Reject | HasSnapshot | AutoLeave)
+            || (flags & (HasSnapshot | AutoLeave)) == AutoLeave
+        )
         {
             throw new FormatException($"A Raft message has the unknown type {type} or the unknown flags {flags}.");
         }
@@ -151,9 +162,10 @@ public static class RaftMessageCodec
         for (int i = 0; i < entries.Length; i++)
         {
             (ulong term, ulong index, byte type) = (from.UInt64(), from.UInt64(), from.Byte());
-            entries[i] = type <= (byte)EntryType.ConfChangeV2
-                ? new LogEntry(term, index, from.Bytes(), (EntryType)type)
-                : throw new FormatException($"Entry {index} in a Raft message has the unknown type {type}.");
+            entries[i] =
+                type <= (byte)EntryType.ConfChangeV2
+                    ? new LogEntry(term, index, from.Bytes(), (EntryType)type)
+                    : throw new FormatException($"Entry {index} in a Raft message has the unknown type {type}.");
         }
 
         return entries;

@@ -23,7 +23,8 @@ internal sealed class TcpPeerConnection : IDisposable
     private readonly byte[] _length = new byte[4];
     private ArrayBufferWriter<byte> _output = new();
 
-    private TcpPeerConnection(Socket socket, Stream stream) => (_socket, _stream, _input) = (socket, stream, new BufferedStream(stream, FirstReadBytes));
+    private TcpPeerConnection(Socket socket, Stream stream) =>
+        (_socket, _stream, _input) = (socket, stream, new BufferedStream(stream, FirstReadBytes));
 
     /// <summary>Gets the number of bytes that wait for <see cref="FlushAsync"/>.</summary>
     internal int Waiting => _output.WrittenCount;
@@ -33,12 +34,18 @@ internal sealed class TcpPeerConnection : IDisposable
 
     /// <summary>Connects to another member and identifies this member.</summary>
     /// <exception cref="IOException">The other member rejected the connection. Other errors of sockets and TLS are possible.</exception>
-    internal static async Task<TcpPeerConnection> OpenAsync(TcpRaftTransportOptions options, string address, Hello hello, CancellationToken stop)
+    internal static async Task<TcpPeerConnection> OpenAsync(
+        TcpRaftTransportOptions options,
+        string address,
+        Hello hello,
+        CancellationToken stop
+    )
     {
         EndPoint to = MemberAddress.Parse(address);
-        var socket = to is IPEndPoint
-            ? new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
-            : new Socket(SocketType.Stream, ProtocolType.Tcp);
+        var socket =
+            to is IPEndPoint
+                ? new Socket(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+                : new Socket(SocketType.Stream, ProtocolType.Tcp);
         try
         {
             Configure(socket, options.Timeout);
@@ -49,7 +56,9 @@ internal sealed class TcpPeerConnection : IDisposable
             connection.Write(hello.Encode());
             await connection.FlushAsync(stop);
             byte[] response = await connection.ReadAsync(Hello.MaxBytes, stop);
-            return response.Length == 0 ? connection : throw new IOException($"it rejected the connection: {Encoding.UTF8.GetString(response)}");
+            return response.Length == 0
+                ? connection
+                : throw new IOException($"it rejected the connection: {Encoding.UTF8.GetString(response)}");
         }
         catch
         {
@@ -64,7 +73,9 @@ internal sealed class TcpPeerConnection : IDisposable
         Configure(socket, options.Timeout);
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         return new TcpPeerConnection(
-            socket, options.Certificate is { } own ? await PeerTls.AcceptAsync(stream, own, options.Authority!, stop) : stream);
+            socket,
+            options.Certificate is { } own ? await PeerTls.AcceptAsync(stream, own, options.Authority!, stop) : stream
+        );
     }
 
     /// <summary>Adds a frame to the output. <see cref="FlushAsync"/> sends it.</summary>
@@ -106,7 +117,9 @@ internal sealed class TcpPeerConnection : IDisposable
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(_length);
         if (length > max)
         {
-            throw new FormatException($"A frame has {length} bytes, but only {max} are allowed here. Use the same options and the same version on all members.");
+            throw new FormatException(
+                $"A frame has {length} bytes, but only {max} are allowed here. Use the same options and the same version on all members."
+            );
         }
 
         byte[] frame = length == 0 ? [] : new byte[Math.Min(length, FirstReadBytes)];
@@ -133,7 +146,8 @@ internal sealed class TcpPeerConnection : IDisposable
     /// <summary>Closes the connection if the other machine disappears without a message.</summary>
     private static void Configure(Socket socket, TimeSpan timeout)
     {
-        const int Tcp = 6, TcpUserTimeout = 18;
+        const int Tcp = 6,
+            TcpUserTimeout = 18;
         socket.NoDelay = true;
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         int seconds = Math.Max(1, (int)timeout.TotalSeconds);
@@ -151,7 +165,12 @@ internal sealed class TcpPeerConnection : IDisposable
 /// <summary>Encrypts connections between members. Both sides need a certificate of the same authority.</summary>
 internal static class PeerTls
 {
-    internal static async Task<Stream> ConnectAsync(Stream inner, X509Certificate2 certificate, X509Certificate2 authority, CancellationToken stop)
+    internal static async Task<Stream> ConnectAsync(
+        Stream inner,
+        X509Certificate2 certificate,
+        X509Certificate2 authority,
+        CancellationToken stop
+    )
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsClientAsync(
@@ -163,11 +182,17 @@ internal static class PeerTls
                 CertificateChainPolicy = CreatePolicy(authority),
                 RemoteCertificateValidationCallback = IsMember,
             },
-            stop);
+            stop
+        );
         return stream;
     }
 
-    internal static async Task<Stream> AcceptAsync(Stream inner, X509Certificate2 certificate, X509Certificate2 authority, CancellationToken stop)
+    internal static async Task<Stream> AcceptAsync(
+        Stream inner,
+        X509Certificate2 certificate,
+        X509Certificate2 authority,
+        CancellationToken stop
+    )
     {
         var stream = new SslStream(inner);
         await stream.AuthenticateAsServerAsync(
@@ -178,17 +203,19 @@ internal static class PeerTls
                 CertificateChainPolicy = CreatePolicy(authority),
                 RemoteCertificateValidationCallback = IsMember,
             },
-            stop);
+            stop
+        );
         return stream;
     }
 
-    private static X509ChainPolicy CreatePolicy(X509Certificate2 authority) => new()
-    {
-        TrustMode = X509ChainTrustMode.CustomRootTrust,
-        CustomTrustStore = { authority },
-        RevocationMode = X509RevocationMode.NoCheck,
-        DisableCertificateDownloads = true,
-    };
+    private static X509ChainPolicy CreatePolicy(X509Certificate2 authority) =>
+        new()
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            CustomTrustStore = { authority },
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
 
     private static bool IsMember(object sender, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors) =>
         certificate is not null && (errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None;

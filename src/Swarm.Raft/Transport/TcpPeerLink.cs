@@ -12,7 +12,9 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
     private const int BatchBytes = 256 * 1024;
     private const int MaxQueued = 4096;
     private const int MaxDelays = 20;
-    private readonly Channel<RaftMessage> _queue = Channel.CreateBounded<RaftMessage>(new BoundedChannelOptions(MaxQueued) { SingleReader = true });
+    private readonly Channel<RaftMessage> _queue = Channel.CreateBounded<RaftMessage>(
+        new BoundedChannelOptions(MaxQueued) { SingleReader = true }
+    );
     private volatile bool _failed;
 
     /// <summary>Returns true if the last attempt to connect failed. Thread-safe.</summary>
@@ -68,8 +70,10 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
             {
                 if (RaftMessageCodec.GetSize(message) is var size && size > owner.Options.MaxMessageBytes)
                 {
-                    owner.Report($"A message of {size} bytes for member {id} was dropped. Propose smaller entries, or increase " +
-                        $"{nameof(TcpRaftTransportOptions)}.{nameof(TcpRaftTransportOptions.MaxMessageBytes)} on all members.");
+                    owner.Report(
+                        $"A message of {size} bytes for member {id} was dropped. Propose smaller entries, or increase "
+                            + $"{nameof(TcpRaftTransportOptions)}.{nameof(TcpRaftTransportOptions.MaxMessageBytes)} on all members."
+                    );
                     owner.Node.ReportUnreachable(id);
                     continue;
                 }

@@ -94,8 +94,10 @@ public sealed partial class TcpRaftTransport
         {
             if (!stop.IsCancellationRequested && (accepted is null || e is FormatException))
             {
-                Report($"{from} sent invalid data, or closed the connection too early. Check that it is a member of the group '{Options.Group}' " +
-                    $"and has the same TLS settings: {e.Message}");
+                Report(
+                    $"{from} sent invalid data, or closed the connection too early. Check that it is a member of the group '{Options.Group}' "
+                        + $"and has the same TLS settings: {e.Message}"
+                );
             }
         }
         finally

@@ -23,11 +23,18 @@ public sealed partial class TcpRaftTransport
     /// <exception cref="IOException">The member cannot be reached. It did not receive the request.</exception>
     /// <exception cref="RaftException">OutcomeUnknown: the connection failed before the response. The member may have executed the
     /// request. Stopped: this transport was disposed.</exception>
-    public async Task<ReadOnlyMemory<byte>> RequestAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken cancellationToken = default)
+    public async Task<ReadOnlyMemory<byte>> RequestAsync(
+        ulong member,
+        ReadOnlyMemory<byte> request,
+        CancellationToken cancellationToken = default
+    )
     {
         if (request.Length > Options.MaxMessageBytes)
         {
-            throw new ArgumentException($"the request has {request.Length} bytes, but only {Options.MaxMessageBytes} are allowed.", nameof(request));
+            throw new ArgumentException(
+                $"the request has {request.Length} bytes, but only {Options.MaxMessageBytes} are allowed.",
+                nameof(request)
+            );
         }
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stop.Token);
@@ -68,7 +75,12 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private async Task<byte[]> ExchangeAsync(TcpPeerConnection connection, ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
+    private async Task<byte[]> ExchangeAsync(
+        TcpPeerConnection connection,
+        ulong member,
+        ReadOnlyMemory<byte> request,
+        CancellationToken stop
+    )
     {
         try
         {
@@ -83,7 +95,10 @@ public sealed partial class TcpRaftTransport
     }
 
     private async Task RespondAsync(
-        TcpPeerConnection connection, Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond, CancellationToken stop)
+        TcpPeerConnection connection,
+        Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond,
+        CancellationToken stop
+    )
     {
         while (respond is not null)
         {
@@ -97,7 +112,9 @@ public sealed partial class TcpRaftTransport
     {
         lock (_gate)
         {
-            while (_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle) && idle.TryPop(out TcpPeerConnection? connection))
+            while (
+                _idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle) && idle.TryPop(out TcpPeerConnection? connection)
+            )
             {
                 if (!connection.IsClosed)
                 {
@@ -187,8 +204,10 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private string DescribeHistories(in Hello hello) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"member {Options.Id} and member {hello.From} have different histories of the group '{Options.Group}': {Options.History:x} and {hello.History:x}. " +
-        $"Their data is different. Find out which members have the right data. Then stop the others, delete their directories and start them again");
+    private string DescribeHistories(in Hello hello) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"member {Options.Id} and member {hello.From} have different histories of the group '{Options.Group}': {Options.History:x} and {hello.History:x}. "
+                + $"Their data is different. Find out which members have the right data. Then stop the others, delete their directories and start them again"
+        );
 }

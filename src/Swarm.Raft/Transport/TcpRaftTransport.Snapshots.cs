@@ -64,8 +64,7 @@ public sealed partial class TcpRaftTransport
             read = await content.ReadAsync(chunk, limit.Token);
             connection.Write(chunk.AsSpan(0, read));
             await connection.FlushAsync(limit.Token);
-        }
-        while (read > 0);
+        } while (read > 0);
 
         limit.CancelAfter(Options.SnapshotEndTimeout);
         _ = await connection.ReadAsync(0, limit.Token);

@@ -46,7 +46,8 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 
     internal TcpRaftTransportOptions Options { get; private set; }
 
-    internal RaftNode Node => Volatile.Read(ref _node) ?? throw new InvalidOperationException("Call TcpRaftTransport.Start before RaftNode.Start.");
+    internal RaftNode Node =>
+        Volatile.Read(ref _node) ?? throw new InvalidOperationException("Call TcpRaftTransport.Start before RaftNode.Start.");
 
     /// <summary>
     /// Starts to listen, and passes received messages to the local member. Call this before <see cref="RaftNode.Start"/>.
@@ -164,8 +165,13 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 
     /// <summary>Returns whether an exception is caused by the network or by the other side.</summary>
     internal static bool IsConnectionError(Exception error) =>
-        error is IOException or SocketException or OperationCanceledException or AuthenticationException or FormatException
-            or ObjectDisposedException;
+        error
+            is IOException
+                or SocketException
+                or OperationCanceledException
+                or AuthenticationException
+                or FormatException
+                or ObjectDisposedException;
 
     private TcpPeerLink? GetLink(ulong id, bool entries)
     {

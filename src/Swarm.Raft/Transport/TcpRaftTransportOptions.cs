@@ -80,14 +80,25 @@ public sealed record TcpRaftTransportOptions
         CheckAddress(Listen, nameof(Listen));
         CheckAddress(Address, nameof(Address));
         Check(
-            AdvertisedAddress is null || MemberAddress.Parse(AdvertisedAddress) is not IPEndPoint { Address: var ip }
+            AdvertisedAddress is null
+                || MemberAddress.Parse(AdvertisedAddress) is not IPEndPoint { Address: var ip }
                 || !(ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)),
-            nameof(Address), $"must be an address of this machine that other members can reach, because {Listen} means all addresses");
+            nameof(Address),
+            $"must be an address of this machine that other members can reach, because {Listen} means all addresses"
+        );
         Check(Certificate is null == Authority is null, nameof(Authority), "and Certificate must both be set, or neither of them");
         Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must contain its private key");
         Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be from 2 MiB to 1 GiB");
-        Check(Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10), nameof(Timeout), "must be from 100 ms to 10 min");
-        Check(SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1), nameof(SnapshotEndTimeout), "must be from 0 to 1 day");
+        Check(
+            Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10),
+            nameof(Timeout),
+            "must be from 100 ms to 10 min"
+        );
+        Check(
+            SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1),
+            nameof(SnapshotEndTimeout),
+            "must be from 0 to 1 day"
+        );
     }
 
     /// <summary>Gets the address for the other members; null if this member does not listen.</summary>

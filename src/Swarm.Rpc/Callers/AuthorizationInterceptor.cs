@@ -17,7 +17,10 @@ namespace Swarm.Rpc;
 internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+        TRequest request,
+        ServerCallContext context,
+        UnaryServerMethod<TRequest, TResponse> continuation
+    )
     {
         Authorize(context);
         return continuation(request, context);
@@ -26,7 +29,8 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
     public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
-        ClientStreamingServerMethod<TRequest, TResponse> continuation)
+        ClientStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         Authorize(context);
         return continuation(requestStream, context);
@@ -36,15 +40,15 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
-        continuation(request, CheckMessages(responseStream, Authorize(context), context), context);
+        ServerStreamingServerMethod<TRequest, TResponse> continuation
+    ) => continuation(request, CheckMessages(responseStream, Authorize(context), context), context);
 
     public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        DuplexStreamingServerMethod<TRequest, TResponse> continuation) =>
-        continuation(requestStream, CheckMessages(responseStream, Authorize(context), context), context);
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation
+    ) => continuation(requestStream, CheckMessages(responseStream, Authorize(context), context), context);
 
     private CallerIdentity Authorize(ServerCallContext context)
     {

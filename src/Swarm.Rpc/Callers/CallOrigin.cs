@@ -21,19 +21,23 @@ internal sealed record CallOrigin(string Tool, string User = "")
 
     /// <summary>Makes a name of another program safe for people: it is short, and cannot end a line or a remark in parentheses.</summary>
     public static string Clean(string name) =>
-        string.Concat(name.Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '.' or '-' or '_' or '@' or '+' or '\\').Take(MaxLength)).Trim();
+        string.Concat(
+                name.Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '.' or '-' or '_' or '@' or '+' or '\\').Take(MaxLength)
+            )
+            .Trim();
 
     /// <summary>Creates an invoker whose calls have this origin.</summary>
-    public CallInvoker AddTo(CallInvoker invoker) => invoker.Intercept(headers =>
-    {
-        var all = new Metadata { { ToolHeader, Uri.EscapeDataString(Clean(Tool)) }, { UserHeader, Uri.EscapeDataString(Clean(User)) } };
-        foreach (Metadata.Entry entry in headers)
+    public CallInvoker AddTo(CallInvoker invoker) =>
+        invoker.Intercept(headers =>
         {
-            all.Add(entry);
-        }
+            var all = new Metadata { { ToolHeader, Uri.EscapeDataString(Clean(Tool)) }, { UserHeader, Uri.EscapeDataString(Clean(User)) } };
+            foreach (Metadata.Entry entry in headers)
+            {
+                all.Add(entry);
+            }
 
-        return all;
-    });
+            return all;
+        });
 
     private static string Read(Metadata headers, string name) => Clean(Uri.UnescapeDataString(headers.GetValue(name) ?? ""));
 }

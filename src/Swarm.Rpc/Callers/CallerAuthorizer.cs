@@ -9,8 +9,7 @@ namespace Swarm.Rpc;
 /// <summary>Identifies callers and decides which methods they may call. Thread-safe.</summary>
 internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
-    private const string Revoked =
-        "this client was revoked. Request a new client file from an administrator of the cluster";
+    private const string Revoked = "this client was revoked. Request a new client file from an administrator of the cluster";
 
     /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
@@ -52,7 +51,8 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
                 own is { Role: NodeRole.Worker } ? CallerRole.Worker : CallerRole.Manager,
                 own?.NodeId ?? "",
                 own?.Organization ?? "",
-                IsLocal: true)
+                IsLocal: true
+            )
             {
                 CertificateDigest = own?.Digest ?? "",
             };
@@ -60,8 +60,11 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
 
         AllowedCallers allowed = rules.Roles(method);
         CallerIdentity caller = Identify(ForMethod(peer, allowed), own, out string problem);
-        if (caller.Role == CallerRole.Manager && GetExpiry(peer).Length == 0
-            && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin))
+        if (
+            caller.Role == CallerRole.Manager
+            && GetExpiry(peer).Length == 0
+            && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin)
+        )
         {
             var first = new PeerIdentity(origin.Subject, DateTimeOffset.MaxValue, origin.RemoteAddress)
             {
@@ -72,7 +75,10 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
 
         CallerRole role = GetEffectiveRole(caller, allowed);
         return IsAllowed(role, allowed)
-            ? caller with { Role = role }
+            ? caller with
+            {
+                Role = role,
+            }
             : throw new RpcException(Explain(caller.Role, allowed, method, problem));
     }
 
@@ -90,7 +96,8 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
         if (problem.Length == 0)
         {
-            problem = role == CallerRole.None ? "the cluster no longer allows this on workers"
+            problem =
+                role == CallerRole.None ? "the cluster no longer allows this on workers"
                 : client.ForwardedBy.Length == 0 ? GetExpiry(peer)
                 : "";
         }
@@ -103,14 +110,16 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         if (role == CallerRole.ReadOnlyClient && client.Role == CallerRole.Client)
         {
             // The messages of this call can contain data that the client may no longer read.
-            throw RpcErrors.ToRpcException(new SwarmException(
-                SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again"));
+            throw RpcErrors.ToRpcException(
+                new SwarmException(SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again")
+            );
         }
     }
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
 
-    private string GetBlock(string id, CallerRole role) => !rules.IsBlacklisted(id) ? ""
+    private string GetBlock(string id, CallerRole role) =>
+        !rules.IsBlacklisted(id) ? ""
         : role.IsClient() ? Revoked
         : $"node {id} was removed from the cluster";
 
@@ -127,83 +136,93 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     {
         CertificateSubject? subject = peer.Subject;
         CallerRole role = CallerRoles.Parse(subject?.OrganizationalUnit ?? "");
-        problem = subject is null ? "the caller has no certificate"
+        problem =
+            subject is null ? "the caller has no certificate"
             : own is null || subject.Organization != own.Organization ? $"remote certificate not part of organization: {own?.Organization}"
             : role == CallerRole.None ? "the caller's certificate has no role"
             : subject.CommonName.Length == 0 ? "the caller's certificate has no id"
             : GetExpiry(peer) is { Length: > 0 } expired ? expired
             : GetBlock(subject.CommonName, role);
-        CallerIdentity caller = problem.Length > 0
-            ? CallerIdentity.Anonymous
-            : new CallerIdentity(role, subject!.CommonName, subject.Organization) { CertificateDigest = peer.CertificateDigest };
+        CallerIdentity caller =
+            problem.Length > 0
+                ? CallerIdentity.Anonymous
+                : new CallerIdentity(role, subject!.CommonName, subject.Organization) { CertificateDigest = peer.CertificateDigest };
         return caller with { RemoteAddress = peer.RemoteAddress };
     }
 
     // A program on a worker has the certificate of its node. It can be a client if the cluster allows it.
     private CallerRole GetEffectiveRole(CallerIdentity caller, AllowedCallers allowed) =>
-        caller.Role == CallerRole.Worker && !IsAllowed(caller.Role, allowed)
-            && allowed.HasFlag(AllowedCallers.Client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)
-            && rules.WorkerClientRole(caller.NodeId) is not CallerRole.None and var client
+        caller.Role == CallerRole.Worker
+        && !IsAllowed(caller.Role, allowed)
+        && allowed.HasFlag(AllowedCallers.Client)
+        && !allowed.HasFlag(AllowedCallers.ExceptWorkers)
+        && rules.WorkerClientRole(caller.NodeId) is not CallerRole.None and var client
             ? client
             : caller.Role;
 
-    private static Status Explain(CallerRole role, AllowedCallers allowed, string method, string problem) => problem == Revoked
-        ? Reject(Revoked)
-        : Reject($"{method} is for {Describe(allowed)}; {(problem.Length > 0 ? problem : $"the caller is {Describe(role, allowed)}")}");
+    private static Status Explain(CallerRole role, AllowedCallers allowed, string method, string problem) =>
+        problem == Revoked
+            ? Reject(Revoked)
+            : Reject($"{method} is for {Describe(allowed)}; {(problem.Length > 0 ? problem : $"the caller is {Describe(role, allowed)}")}");
 
-    private static bool IsAllowed(CallerRole role, AllowedCallers allowed) => role switch
-    {
-        CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
-        CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
-        _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
-        CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
-        CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
-        _ => false,
-    };
+    private static bool IsAllowed(CallerRole role, AllowedCallers allowed) =>
+        role switch
+        {
+            CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
+            CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
+            _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
+            CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
+            CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
+            _ => false,
+        };
 
-    private static string Describe(AllowedCallers allowed) => (allowed & ~AllowedCallers.ExceptWorkers) switch
-    {
-        AllowedCallers.None => "nobody",
-        AllowedCallers.Manager => "managers",
-        AllowedCallers.Worker => "workers",
-        AllowedCallers.Manager | AllowedCallers.Client => "managers, and clients that may write",
-        AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "managers and clients",
-        _ => "nodes of the cluster",
-    };
+    private static string Describe(AllowedCallers allowed) =>
+        (allowed & ~AllowedCallers.ExceptWorkers) switch
+        {
+            AllowedCallers.None => "nobody",
+            AllowedCallers.Manager => "managers",
+            AllowedCallers.Worker => "workers",
+            AllowedCallers.Manager | AllowedCallers.Client => "managers, and clients that may write",
+            AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "managers and clients",
+            _ => "nodes of the cluster",
+        };
 
-    private static string Describe(CallerRole role, AllowedCallers allowed) => role switch
-    {
-        CallerRole.ReadOnlyClient => "a client that may only read",
-        CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) => "a worker. A program on a worker needs a client file for "
-            + "this. To create it, run on a manager: swarmctl client create",
-        CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
-            + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
-        _ => $"a {role.ToString().ToLowerInvariant()}",
-    };
+    private static string Describe(CallerRole role, AllowedCallers allowed) =>
+        role switch
+        {
+            CallerRole.ReadOnlyClient => "a client that may only read",
+            CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
+                "a worker. A program on a worker needs a client file for " + "this. To create it, run on a manager: swarmctl client create",
+            CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
+                + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
+            _ => $"a {role.ToString().ToLowerInvariant()}",
+        };
 }
 
 /// <summary>Converts the roles of callers from and to the organizational units of certificates.</summary>
 internal static class CallerRoles
 {
     /// <summary>Gets the role of an organizational unit. None if it names no role.</summary>
-    public static CallerRole Parse(string organizationalUnit) => organizationalUnit switch
-    {
-        SwarmRoleNames.Manager => CallerRole.Manager,
-        SwarmRoleNames.Worker => CallerRole.Worker,
-        SwarmRoleNames.Client => CallerRole.Client,
-        SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
-        _ => CallerRole.None,
-    };
+    public static CallerRole Parse(string organizationalUnit) =>
+        organizationalUnit switch
+        {
+            SwarmRoleNames.Manager => CallerRole.Manager,
+            SwarmRoleNames.Worker => CallerRole.Worker,
+            SwarmRoleNames.Client => CallerRole.Client,
+            SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
+            _ => CallerRole.None,
+        };
 
     /// <summary>Gets the organizational unit of a role. Empty for None.</summary>
-    public static string ToOrganizationalUnit(this CallerRole role) => role switch
-    {
-        CallerRole.Manager => SwarmRoleNames.Manager,
-        CallerRole.Worker => SwarmRoleNames.Worker,
-        CallerRole.Client => SwarmRoleNames.Client,
-        CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
-        _ => "",
-    };
+    public static string ToOrganizationalUnit(this CallerRole role) =>
+        role switch
+        {
+            CallerRole.Manager => SwarmRoleNames.Manager,
+            CallerRole.Worker => SwarmRoleNames.Worker,
+            CallerRole.Client => SwarmRoleNames.Client,
+            CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
+            _ => "",
+        };
 
     /// <summary>Gets whether the caller is a client, and not a node.</summary>
     public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient;
@@ -217,8 +236,13 @@ internal static class CallerRoles
 /// <param name="IsLocal">True if the call came from this node.</param>
 /// <param name="ForwardedBy">The id of the manager that forwarded the call. Empty if the call was not forwarded.</param>
 internal sealed record CallerIdentity(
-    CallerRole Role, string NodeId = "", string Organization = "", string RemoteAddress = "", bool IsLocal = false, string ForwardedBy = "")
-    : ICallerIdentity
+    CallerRole Role,
+    string NodeId = "",
+    string Organization = "",
+    string RemoteAddress = "",
+    bool IsLocal = false,
+    string ForwardedBy = ""
+) : ICallerIdentity
 {
     public string CertificateDigest { get; init; } = "";
 

@@ -61,7 +61,11 @@ public static class EarlierState
     {
         ArgumentNullException.ThrowIfNull(trailers);
         return DateTimeOffset.TryParse(
-            trailers.GetValue(SinceTrailer), CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset since)
+            trailers.GetValue(SinceTrailer),
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal,
+            out DateTimeOffset since
+        )
             ? since
             : null;
     }

@@ -17,7 +17,10 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+        TRequest request,
+        ServerCallContext context,
+        UnaryServerMethod<TRequest, TResponse> continuation
+    )
     {
         try
         {
@@ -32,7 +35,8 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
-        ClientStreamingServerMethod<TRequest, TResponse> continuation)
+        ClientStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         var requests = RequestStream<TRequest>.Create(requestStream);
         try
@@ -53,7 +57,8 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        ServerStreamingServerMethod<TRequest, TResponse> continuation)
+        ServerStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         try
         {
@@ -69,7 +74,8 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        DuplexStreamingServerMethod<TRequest, TResponse> continuation)
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         var requests = RequestStream<TRequest>.Create(requestStream);
 
@@ -106,11 +112,13 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         if (error is OperationCanceledException)
         {
             return RpcErrors.ToRpcException(
-                new SwarmException(SwarmErrorCode.Unavailable, "the node is stopping or changing its role. Try again."));
+                new SwarmException(SwarmErrorCode.Unavailable, "the node is stopping or changing its role. Try again.")
+            );
         }
 
         RpcLog.CallFailed(_logger, context.Method, error);
         return RpcErrors.ToRpcException(
-            new SwarmException(SwarmErrorCode.Internal, "internal error. For details, see the log of the node that processed the call."));
+            new SwarmException(SwarmErrorCode.Internal, "internal error. For details, see the log of the node that processed the call.")
+        );
     }
 }

@@ -25,7 +25,8 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
     /// <returns>
     /// Null for in-memory connections. They need no such stream, and it would continue outside of the mailbox of the service.
     /// </returns>
-    public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) => requests is InboxReader<T> ? null : new RequestStream<T>(requests);
+    public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) =>
+        requests is InboxReader<T> ? null : new RequestStream<T>(requests);
 
     public Task<bool> MoveNext(CancellationToken cancellationToken)
     {
@@ -40,7 +41,8 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
             if (!_reading.IsCompleted)
             {
                 return Task.FromException<bool>(
-                    new InvalidOperationException("a stream supports only one read at a time. Await each read."));
+                    new InvalidOperationException("a stream supports only one read at a time. Await each read.")
+                );
             }
 
             // The read must not need the mailbox of the service, because the mailbox can end before the call.
@@ -79,7 +81,10 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
 
     private async Task<bool> AwaitAsync(Task<bool> next, CancellationToken cancellationToken)
     {
-        CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(static end => ((CancellationTokenSource)end!).Cancel(), _end);
+        CancellationTokenRegistration registration = cancellationToken.UnsafeRegister(
+            static end => ((CancellationTokenSource)end!).Cancel(),
+            _end
+        );
         try
         {
             return await next;

@@ -32,8 +32,11 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
         {
             if (_ended || !_writing.IsCompleted)
             {
-                return Task.FromException(new InvalidOperationException(
-                    _ended ? "the call has ended" : "a stream supports only one write at a time. Await each write."));
+                return Task.FromException(
+                    new InvalidOperationException(
+                        _ended ? "the call has ended" : "a stream supports only one write at a time. Await each write."
+                    )
+                );
             }
 
             // The write must not need the mailbox of the service, because the mailbox can end before the call.

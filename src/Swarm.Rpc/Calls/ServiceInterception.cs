@@ -31,21 +31,29 @@ internal static class ServiceInterception
         public ServerServiceDefinition Build() => _builder.Build();
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-            _builder.AddMethod(method, (request, context) => interceptor.UnaryServerHandler(request, context, handler!));
+            Method<TRequest, TResponse> method,
+            UnaryServerMethod<TRequest, TResponse>? handler
+        ) => _builder.AddMethod(method, (request, context) => interceptor.UnaryServerHandler(request, context, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-            _builder.AddMethod(method, (requests, context) => interceptor.ClientStreamingServerHandler(requests, context, handler!));
+            Method<TRequest, TResponse> method,
+            ClientStreamingServerMethod<TRequest, TResponse>? handler
+        ) => _builder.AddMethod(method, (requests, context) => interceptor.ClientStreamingServerHandler(requests, context, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+            Method<TRequest, TResponse> method,
+            ServerStreamingServerMethod<TRequest, TResponse>? handler
+        ) =>
             _builder.AddMethod(method, (request, responses, context) =>
-                interceptor.ServerStreamingServerHandler(request, responses, context, handler!));
+                interceptor.ServerStreamingServerHandler(request, responses, context, handler!)
+            );
 
         public override void AddMethod<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+            Method<TRequest, TResponse> method,
+            DuplexStreamingServerMethod<TRequest, TResponse>? handler
+        ) =>
             _builder.AddMethod(method, (requests, responses, context) =>
-                interceptor.DuplexStreamingServerHandler(requests, responses, context, handler!));
+                interceptor.DuplexStreamingServerHandler(requests, responses, context, handler!)
+            );
     }
 }

@@ -39,7 +39,8 @@ internal sealed class ClientCall : IDisposable
                 _ => mailbox.Post(() => Stop(StatusCode.DeadlineExceeded, "the deadline of the call passed")),
                 null,
                 wait > TimeSpan.Zero ? wait : TimeSpan.Zero,
-                Timeout.InfiniteTimeSpan);
+                Timeout.InfiniteTimeSpan
+            );
         }
 
         _cancellation = call.CancellationToken.Register(() => Stop(StatusCode.Cancelled, "the call was cancelled"));

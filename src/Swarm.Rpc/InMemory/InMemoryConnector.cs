@@ -90,7 +90,11 @@ internal sealed class InMemoryConnector(InMemoryNetwork network, LinkEnd end, Rp
 internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbox mailbox, Func<InMemoryLink> link) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions callOptions,
+        TRequest request
+    )
     {
         if (SynchronizationContext.Current is Mailbox here)
         {
@@ -101,7 +105,11 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
     }
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions callOptions,
+        TRequest request
+    )
     {
         ClientCall call = Begin(method, callOptions);
         Task<TResponse> response = SendOneAsync(call, method, request, callOptions);
@@ -109,16 +117,28 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
     }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions callOptions,
+        TRequest request
+    )
     {
         ClientCall call = Begin(method, callOptions);
         Post(call, method, request, callOptions);
         return new AsyncServerStreamingCall<TResponse>(
-            new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller), call.Headers, () => call.Status, () => call.Trailers, call.Dispose);
+            new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller),
+            call.Headers,
+            () => call.Status,
+            () => call.Trailers,
+            call.Dispose
+        );
     }
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions callOptions)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions callOptions
+    )
     {
         ClientCall call = Begin(method, callOptions);
         return new AsyncClientStreamingCall<TRequest, TResponse>(
@@ -127,11 +147,15 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
             call.Headers,
             () => call.Status,
             () => call.Trailers,
-            call.Dispose);
+            call.Dispose
+        );
     }
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions callOptions)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions callOptions
+    )
     {
         ClientCall call = Begin(method, callOptions);
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
@@ -140,16 +164,20 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
             call.Headers,
             () => call.Status,
             () => call.Trailers,
-            call.Dispose);
+            call.Dispose
+        );
     }
 
     private ClientCall Begin<TRequest, TResponse>(Method<TRequest, TResponse> method, CallOptions callOptions)
         where TRequest : class
-        where TResponse : class =>
-        new(link(), mailbox, options, method.FullName, callOptions);
+        where TResponse : class => new(link(), mailbox, options, method.FullName, callOptions);
 
     private Task<TResponse> SendOneAsync<TRequest, TResponse>(
-        ClientCall call, Method<TRequest, TResponse> method, TRequest request, CallOptions callOptions)
+        ClientCall call,
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        CallOptions callOptions
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -159,8 +187,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
 
     // The window always has space for the first message, so this does not wait. If the call has already failed, its status contains the
     // error.
-    private void Post<TRequest, TResponse>(
-        ClientCall call, Method<TRequest, TResponse> method, TRequest request, CallOptions callOptions)
+    private void Post<TRequest, TResponse>(ClientCall call, Method<TRequest, TResponse> method, TRequest request, CallOptions callOptions)
         where TRequest : class
         where TResponse : class
     {
@@ -212,6 +239,8 @@ internal sealed class DirectRequests : Interceptor
     public static bool IsSet(CallOptions options) => ReferenceEquals(options.WriteOptions, Mark);
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation) =>
-        continuation(request, new(context.Method, context.Host, context.Options.WithWriteOptions(Mark)));
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    ) => continuation(request, new(context.Method, context.Host, context.Options.WithWriteOptions(Mark)));
 }

@@ -66,7 +66,11 @@ internal sealed class InMemoryLink
         var server = listener?.End ?? new LinkEnd(colon > 0 ? address[..colon] : address, client.Mailbox);
         var link = new InMemoryLink(network, client, server, listener);
         link._connectTimer = client.Mailbox.Time.CreateTimer(
-            _ => link.ConnectTimedOut(address), null, ConnectTimeout, Timeout.InfiniteTimeSpan);
+            _ => link.ConnectTimedOut(address),
+            null,
+            ConnectTimeout,
+            Timeout.InfiniteTimeSpan
+        );
         link._clientCredentials = trust.Current;
         ByteString? certificate = link._clientCredentials?.Pair.CertificatePem;
         link.Send(toServer: true, certificate?.Length ?? 0, () => link.Accept(certificate, trust, address, serverName));
@@ -110,9 +114,12 @@ internal sealed class InMemoryLink
         lock (_gate)
         {
             _reservedCalls--;
-            rejection = _broken ?? (_clientCalls.Count >= _network.Options.MaxCallsPerConnection
-                ? new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls")
-                : null);
+            rejection = _broken
+                ?? (
+                    _clientCalls.Count >= _network.Options.MaxCallsPerConnection
+                        ? new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls")
+                        : null
+                );
             if (rejection is null)
             {
                 _clientCalls.Add(call);
@@ -295,19 +302,28 @@ internal sealed class InMemoryLink
             if (_broken is null)
             {
                 _lossTimer ??= Client.Mailbox.Time.CreateTimer(
-                    _ => Break(CreateBrokenError()), null, LossTimeout, Timeout.InfiniteTimeSpan);
+                    _ => Break(CreateBrokenError()),
+                    null,
+                    LossTimeout,
+                    Timeout.InfiniteTimeSpan
+                );
             }
         }
     }
 
-    private SwarmException CreateBrokenError() => new(SwarmErrorCode.Unavailable, $"the connection between {Client.Host} and {Server.Host} broke");
+    private SwarmException CreateBrokenError() =>
+        new(SwarmErrorCode.Unavailable, $"the connection between {Client.Host} and {Server.Host} broke");
 
     private void ConnectTimedOut(string address)
     {
         if (!_open)
         {
-            Break(new SwarmException(
-                SwarmErrorCode.Unavailable, $"no response from {address}. Check the address and that the manager is running."));
+            Break(
+                new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    $"no response from {address}. Check the address and that the manager is running."
+                )
+            );
         }
     }
 
@@ -319,15 +335,22 @@ internal sealed class InMemoryLink
         try
         {
             (Peer, serverCredentials) = Listener is not { } listener
-                ? throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: "
-                    + "nothing listens there. Check the address and that the manager is running.")
+                ? throw new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    $"cannot connect to {address}: " + "nothing listens there. Check the address and that the manager is running."
+                )
                 : listener.Accept(certificate, Client.Host);
         }
         catch (SwarmException e)
         {
-            rejection = e.Code == SwarmErrorCode.Unavailable ? e
-                : new SwarmException(SwarmErrorCode.Unauthenticated,
-                    $"the manager at {address} rejected this {trust.Side}'s certificate: {e.Message}", e);
+            rejection =
+                e.Code == SwarmErrorCode.Unavailable
+                    ? e
+                    : new SwarmException(
+                        SwarmErrorCode.Unauthenticated,
+                        $"the manager at {address} rejected this {trust.Side}'s certificate: {e.Message}",
+                        e
+                    );
         }
 
         ByteString? own = serverCredentials?.Pair.CertificatePem;
@@ -384,11 +407,16 @@ internal sealed class InMemoryLink
                 _trustedUntil = info.NotAfter;
             }
 
-            bool hasName = serverName == info.NodeId || serverName == SwarmRoleNames.OrganizationalUnit(info.Role)
+            bool hasName =
+                serverName == info.NodeId
+                || serverName == SwarmRoleNames.OrganizationalUnit(info.Role)
                 || (serverName == SwarmRoleNames.CertificateAuthority && info.Role == Api.NodeRole.Manager);
-            return hasName ? null
-                : throw new SwarmException(SwarmErrorCode.Unauthenticated,
-                    $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster.");
+            return hasName
+                ? null
+                : throw new SwarmException(
+                    SwarmErrorCode.Unauthenticated,
+                    $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster."
+                );
         }
         catch (SwarmException e)
         {

@@ -8,8 +8,12 @@ namespace Swarm.Rpc.InMemory;
 
 /// <summary>A listener at one address.</summary>
 internal sealed class InMemoryListener(
-    InMemoryNetwork network, LinkEnd end, string key, NodeCredentialsSource credentials, InMemoryListenOptions options)
-    : IAsyncDisposable
+    InMemoryNetwork network,
+    LinkEnd end,
+    string key,
+    NodeCredentialsSource credentials,
+    InMemoryListenOptions options
+) : IAsyncDisposable
 {
     public LinkEnd End => end;
 
@@ -62,7 +66,8 @@ internal sealed class InMemoryListener(
                 CertificateDigest = PemCertificates.GetDigest(callerPem),
                 IsLastCertificate = isLast,
             },
-            own);
+            own
+        );
     }
 
     public ValueTask DisposeAsync()
@@ -81,8 +86,9 @@ internal sealed class MethodTable(InMemoryNetworkOptions options) : ServiceBinde
     public Func<ServerCall, ServerContext, Task>? Find(string method) => _methods.GetValueOrDefault(method);
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        _methods.Add(method.FullName, async (call, context) =>
+        Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
         {
             TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
             TResponse response = await handler!(request, context);
@@ -90,25 +96,34 @@ internal sealed class MethodTable(InMemoryNetworkOptions options) : ServiceBinde
         });
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _methods.Add(method.FullName, async (call, context) =>
+        Method<TRequest, TResponse> method,
+        ClientStreamingServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
         {
             TResponse response = await handler!(new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller), context);
             await WriteAsync(call, method.ResponseMarshaller, response);
         });
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _methods.Add(method.FullName, async (call, context) =>
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler
+    ) => _methods.Add(method.FullName, async (call, context) =>
         {
             TRequest request = await ReadOneAsync(call, method.RequestMarshaller);
             await handler!(request, new Writer<TResponse>(this, call, method.ResponseMarshaller), context);
         });
 
     public override void AddMethod<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _methods.Add(method.FullName, (call, context) => handler!(
-            new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller), new Writer<TResponse>(this, call, method.ResponseMarshaller), context));
+        Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler
+    ) =>
+        _methods.Add(method.FullName, (call, context) =>
+            handler!(
+                new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller),
+                new Writer<TResponse>(this, call, method.ResponseMarshaller),
+                context
+            )
+        );
 
     private static async Task<T> ReadOneAsync<T>(ServerCall call, Marshaller<T> marshaller) =>
         await call.Inbox.ReadAsync() is { } request

@@ -85,7 +85,10 @@ internal sealed class InMemoryNetwork
         {
             if (!_listeners.TryAdd(listener.Key, listener))
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"cannot listen on {listener.Key}: the address is already in use");
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"cannot listen on {listener.Key}: the address is already in use"
+                );
             }
         }
     }

@@ -41,8 +41,10 @@ internal sealed class InMemoryNetworkOptions
     {
         if (MaxMessageSize < 1024 || MaxResponseSize < 1024 || WindowMessages < 1 || MaxCallsPerConnection < 1)
         {
-            throw new ArgumentException($"{nameof(InMemoryNetworkOptions)}: "
-                + $"{nameof(MaxMessageSize)} and {nameof(MaxResponseSize)} must be at least 1024, the other limits at least 1.");
+            throw new ArgumentException(
+                $"{nameof(InMemoryNetworkOptions)}: "
+                    + $"{nameof(MaxMessageSize)} and {nameof(MaxResponseSize)} must be at least 1024, the other limits at least 1."
+            );
         }
     }
 }

@@ -34,17 +34,20 @@ internal sealed class Packet
     }
 
     /// <summary>Gets the message. It belongs to the receiver, so call this only once.</summary>
-    public T Open<T>(Marshaller<T> marshaller) => _content switch
-    {
-        byte[] bytes => marshaller.ContextualDeserializer(new Deserialization(bytes)),
-        T message => message,
+    public T Open<T>(Marshaller<T> marshaller) =>
+        _content switch
+        {
+            byte[] bytes => marshaller.ContextualDeserializer(new Deserialization(bytes)),
+            T message => message,
 
-        // The two sides use different types for the same bytes, as the stream of networks does.
-        _ => marshaller.ContextualDeserializer(new Deserialization(((IMessage)_content).ToByteArray())),
-    };
+            // The two sides use different types for the same bytes, as the stream of networks does.
+            _ => marshaller.ContextualDeserializer(new Deserialization(((IMessage)_content).ToByteArray())),
+        };
 
-    private static int CheckSize(int size, int maxSize) => size <= maxSize ? size
-        : throw new RpcException(new Status(StatusCode.ResourceExhausted, $"the message has {size} bytes, but the limit is {maxSize}"));
+    private static int CheckSize(int size, int maxSize) =>
+        size <= maxSize
+            ? size
+            : throw new RpcException(new Status(StatusCode.ResourceExhausted, $"the message has {size} bytes, but the limit is {maxSize}"));
 
     private sealed class Serialization : SerializationContext
     {
@@ -57,13 +60,9 @@ internal sealed class Packet
 
         public override IBufferWriter<byte> GetBufferWriter() => _writer;
 
-        public override void Complete()
-        {
-        }
+        public override void Complete() { }
 
-        public override void SetPayloadLength(int payloadLength)
-        {
-        }
+        public override void SetPayloadLength(int payloadLength) { }
     }
 
     private sealed class Deserialization(byte[] bytes) : DeserializationContext

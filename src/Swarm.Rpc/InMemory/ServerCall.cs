@@ -32,7 +32,13 @@ internal sealed class ServerCall
 
     /// <summary>Starts the service method for a call that arrived.</summary>
     public static ServerCall Begin(
-        InMemoryLink link, InMemoryNetworkOptions options, ClientCall client, string method, Metadata headers, TimeSpan? timeout)
+        InMemoryLink link,
+        InMemoryNetworkOptions options,
+        ClientCall client,
+        string method,
+        Metadata headers,
+        TimeSpan? timeout
+    )
     {
         var call = new ServerCall(link, options, client);
         link.Add(call);
@@ -42,7 +48,11 @@ internal sealed class ServerCall
         {
             deadline = mailbox.Time.GetUtcNow().UtcDateTime + left;
             call._deadline = mailbox.Time.CreateTimer(
-                _ => mailbox.Post(call.Abort), null, left > TimeSpan.Zero ? left : TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+                _ => mailbox.Post(call.Abort),
+                null,
+                left > TimeSpan.Zero ? left : TimeSpan.Zero,
+                Timeout.InfiniteTimeSpan
+            );
         }
 
         var context = new ServerContext(call, method, headers, deadline, link.Peer!);

@@ -67,7 +67,8 @@ public sealed class ManagerPicker(SeededRandom random)
     {
         List<(ManagerPeer Peer, int Weight)> given =
         [
-            .. managers.Where(m => m.Peer is { Addr.Length: > 0 })
+            .. managers
+                .Where(m => m.Peer is { Addr.Length: > 0 })
                 .Select(m => (new ManagerPeer(m.Peer.NodeId, m.Peer.Addr), (int)Math.Clamp(m.Weight, -MaxWeight, MaxWeight))),
         ];
         if (given.Count == 0)

@@ -56,7 +56,11 @@ internal sealed class AcmeClient : IDisposable
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
         if (settings.Root.Length > 0)
         {
-            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            var policy = new X509ChainPolicy
+            {
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
             policy.CustomTrustStore.ImportFromPem(settings.Root);
             handler.SslOptions.CertificateChainPolicy = policy;
         }
@@ -83,7 +87,12 @@ internal sealed class AcmeClient : IDisposable
     /// <summary>Requests a certificate with a new key. Creates the account if the authority does not know it.</summary>
     /// <exception cref="OperationCanceledException">The caller has cancelled the request. All other errors are in the result.</exception>
     public static async Task<AcmeResult> OrderAsync(
-        AcmeSettings settings, string accountKey, string host, TimeProvider time, CancellationToken cancellationToken)
+        AcmeSettings settings,
+        string accountKey,
+        string host,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
         using var limit = new CancellationTokenSource(MaxDuration, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
@@ -121,7 +130,8 @@ internal sealed class AcmeClient : IDisposable
                 $"the certificate of the authority {url} is not valid at {time.GetUtcNow():u}, the time of the leader. Check the clocks of the managers",
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
                 $"the leader does not trust the authority {url}: {reason}. Set its root with 'swarmctl cluster update --acme-root FILE'",
-            HttpRequestException => $"the leader cannot reach the authority {url}: {reason}. Allow connections from all managers to this address",
+            HttpRequestException =>
+                $"the leader cannot reach the authority {url}: {reason}. Allow connections from all managers to this address",
             _ => $"the response of the authority {url} is not valid: {reason}. Check 'swarmctl cluster update --acme-url'",
         };
     }
@@ -130,12 +140,19 @@ internal sealed class AcmeClient : IDisposable
     private static JsonObject GetPublicKey(ECDsa key)
     {
         ECPoint point = key.ExportParameters(includePrivateParameters: false).Q;
-        return new JsonObject { ["crv"] = "P-256", ["kty"] = "EC", ["x"] = Base64Url.EncodeToString(point.X), ["y"] = Base64Url.EncodeToString(point.Y) };
+        return new JsonObject
+        {
+            ["crv"] = "P-256",
+            ["kty"] = "EC",
+            ["x"] = Base64Url.EncodeToString(point.X),
+            ["y"] = Base64Url.EncodeToString(point.Y),
+        };
     }
 
     private static string Text(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
 
-    private static string OneLine(string text) => string.Concat(text.Take(MaxDetail).Select(static c => char.IsControl(c) ? ' ' : c)).TrimEnd('.', ' ');
+    private static string OneLine(string text) =>
+        string.Concat(text.Take(MaxDetail).Select(static c => char.IsControl(c) ? ' ' : c)).TrimEnd('.', ' ');
 
     private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "it names no reason");
 
@@ -149,14 +166,18 @@ internal sealed class AcmeClient : IDisposable
         // With a wrong clock, each new certificate would seem to need a renewal. This would exhaust the limits of the authority.
         if (first.Date is { } date && (date - _time.GetUtcNow()).Duration() > MaxClockSkew)
         {
-            throw Failure($"the clock of the leader shows {_time.GetUtcNow():u}, but the clock of the authority {date:u}. Correct the clocks of the managers");
+            throw Failure(
+                $"the clock of the leader shows {_time.GetUtcNow():u}, but the clock of the authority {date:u}. Correct the clocks of the managers"
+            );
         }
 
         JsonNode directory = RequireSuccess(first).Json;
         _newNonce = Text(directory, "newNonce");
         await RegisterAsync(Text(directory, "newAccount"));
         Response created = await PostAsync(
-            Text(directory, "newOrder"), new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) });
+            Text(directory, "newOrder"),
+            new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) }
+        );
         string orderUrl = created.Location;
         foreach (JsonNode? authorization in created.Json["authorizations"]?.AsArray() ?? [])
         {
@@ -214,7 +235,8 @@ internal sealed class AcmeClient : IDisposable
             {
                 return await read();
             }
-            catch (Exception e) when (e is HttpRequestException or SwarmException or JsonException && failed < MaxFailedReads && _retryAfter < MaxDuration)
+            catch (Exception e)
+                when (e is HttpRequestException or SwarmException or JsonException && failed < MaxFailedReads && _retryAfter < MaxDuration)
             {
                 TimeSpan wait = delay.Next();
                 await Task.Delay(_retryAfter > wait ? _retryAfter : wait, _time, _cancellation);
@@ -224,13 +246,18 @@ internal sealed class AcmeClient : IDisposable
 
     private async Task RegisterAsync(string url)
     {
-        JsonArray GetContacts() => _settings.Contact.Length > 0 ? new JsonArray((JsonNode)("mailto:" + _settings.Contact)) : new JsonArray();
+        JsonArray GetContacts() =>
+            _settings.Contact.Length > 0 ? new JsonArray((JsonNode)("mailto:" + _settings.Contact)) : new JsonArray();
 
         Response account = await PostAsync(url, new JsonObject { ["termsOfServiceAgreed"] = true, ["contact"] = GetContacts() });
         _accountUrl = account.Location;
 
         // For an existing account, the authority has ignored the contact.
-        if (account.Status == HttpStatusCode.OK && _settings.Contact.Length > 0 && !JsonNode.DeepEquals(account.Json["contact"], GetContacts()))
+        if (
+            account.Status == HttpStatusCode.OK
+            && _settings.Contact.Length > 0
+            && !JsonNode.DeepEquals(account.Json["contact"], GetContacts())
+        )
         {
             await PostAsync(_accountUrl, new JsonObject { ["contact"] = GetContacts() });
         }
@@ -257,10 +284,12 @@ internal sealed class AcmeClient : IDisposable
         if (Text(authorization, "status") != "valid")
         {
             JsonNode? problem = FindChallenge(authorization)?["error"];
-            throw Failure((string?)problem?["type"] == ErrorPrefix + "caa"
-                ? $"the CAA records of {host} do not allow this authority: {Detail(problem)}"
-                : $"the name {host} does not lead to a gateway of this cluster. The authority reports: {Detail(problem)}. "
-                    + "Check that all its DNS records lead to running gateways, and that their port 80 is open");
+            throw Failure(
+                (string?)problem?["type"] == ErrorPrefix + "caa"
+                    ? $"the CAA records of {host} do not allow this authority: {Detail(problem)}"
+                    : $"the name {host} does not lead to a gateway of this cluster. The authority reports: {Detail(problem)}. "
+                        + "Check that all its DNS records lead to running gateways, and that their port 80 is open"
+            );
         }
     }
 
@@ -304,11 +333,21 @@ internal sealed class AcmeClient : IDisposable
     {
         static string Encode(JsonObject? json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json?.ToJsonString() ?? ""));
 
-        var header = new JsonObject { ["alg"] = "ES256", ["nonce"] = _nonce, ["url"] = url };
+        var header = new JsonObject
+        {
+            ["alg"] = "ES256",
+            ["nonce"] = _nonce,
+            ["url"] = url,
+        };
         header.Add(_accountUrl is null ? "jwk" : "kid", _accountUrl is null ? GetPublicKey(_account) : (JsonNode)_accountUrl);
         (string first, string second) = (Encode(header), Encode(payload));
         byte[] signature = _account.SignData(Encoding.ASCII.GetBytes($"{first}.{second}"), HashAlgorithmName.SHA256);
-        return new JsonObject { ["protected"] = first, ["payload"] = second, ["signature"] = Base64Url.EncodeToString(signature) }.ToJsonString();
+        return new JsonObject
+        {
+            ["protected"] = first,
+            ["payload"] = second,
+            ["signature"] = Base64Url.EncodeToString(signature),
+        }.ToJsonString();
     }
 
     private async Task<Response> SendAsync(HttpRequestMessage request)
@@ -317,7 +356,8 @@ internal sealed class AcmeClient : IDisposable
         HttpResponseHeaders headers = response.Headers;
         _nonce = headers.TryGetValues("Replay-Nonce", out IEnumerable<string>? nonces) ? nonces.First() : null;
         _retryAfter = response.IsSuccessStatusCode
-            ? default : headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? _time.GetUtcNow())) ?? default;
+            ? default
+            : headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? _time.GetUtcNow())) ?? default;
         string body = await response.Content.ReadAsStringAsync(_cancellation);
         bool isProblem = response.Content.Headers.ContentType?.MediaType == "application/problem+json" && body.Length > 0;
         return new Response(response.StatusCode, body, headers.Location, headers.Date, isProblem ? JsonNode.Parse(body) : null);
@@ -338,10 +378,14 @@ internal sealed class AcmeClient : IDisposable
         }
     }
 
-    private Response RequireSuccess(Response response) => (int)response.Status is >= 200 and < 300 ? response : throw Failure(
-        (string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests
-            ? $"{LimitReached}: {Detail(response.Problem)}"
-            : $"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {Detail(response.Problem)}");
+    private Response RequireSuccess(Response response) =>
+        (int)response.Status is >= 200 and < 300
+            ? response
+            : throw Failure(
+                (string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests
+                    ? $"{LimitReached}: {Detail(response.Problem)}"
+                    : $"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {Detail(response.Problem)}"
+            );
 
     private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
     {

@@ -45,7 +45,11 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
     }
 
     public async Task<ByteString> SignAsync(
-        Uri address, ByteString rootPem, ExternalCertificateRequest request, CancellationToken cancellationToken)
+        Uri address,
+        ByteString rootPem,
+        ExternalCertificateRequest request,
+        CancellationToken cancellationToken
+    )
     {
         ArgumentNullException.ThrowIfNull(address);
         ArgumentNullException.ThrowIfNull(rootPem);
@@ -113,17 +117,21 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
         {
             using var json = JsonDocument.Parse(body);
             JsonElement root = json.RootElement;
-            if (root.TryGetProperty("success", out JsonElement success) && success.ValueKind == JsonValueKind.True
-                && root.TryGetProperty("result", out JsonElement result) && result.ValueKind == JsonValueKind.Object
-                && result.TryGetProperty("certificate", out JsonElement certificate) && certificate.GetString() is { Length: > 0 } pem)
+            if (
+                root.TryGetProperty("success", out JsonElement success)
+                && success.ValueKind == JsonValueKind.True
+                && root.TryGetProperty("result", out JsonElement result)
+                && result.ValueKind == JsonValueKind.Object
+                && result.TryGetProperty("certificate", out JsonElement certificate)
+                && certificate.GetString() is { Length: > 0 } pem
+            )
             {
                 return ByteString.CopyFromUtf8(pem);
             }
 
             if (success.ValueKind == JsonValueKind.False)
             {
-                throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"{address} rejected the certificate request: {ReadErrors(root)}");
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{address} rejected the certificate request: {ReadErrors(root)}");
             }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
@@ -132,21 +140,31 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
         }
 
         throw new SwarmException(
-            SwarmErrorCode.Unavailable, $"{address} returned HTTP status {(int)status} without a certificate. Check the address of this authority");
+            SwarmErrorCode.Unavailable,
+            $"{address} returned HTTP status {(int)status} without a certificate. Check the address of this authority"
+        );
     }
 
     private static string ReadErrors(JsonElement root)
     {
-        string[] errors = root.TryGetProperty("errors", out JsonElement all) && all.ValueKind == JsonValueKind.Array
-            ? [.. all.EnumerateArray()
-                .Where(static e => e.ValueKind == JsonValueKind.Object && e.TryGetProperty("message", out _))
-                .Select(static e => e.GetProperty("message").ToString())]
-            : [];
+        string[] errors =
+            root.TryGetProperty("errors", out JsonElement all) && all.ValueKind == JsonValueKind.Array
+                ?
+                [
+                    .. all.EnumerateArray()
+                        .Where(static e => e.ValueKind == JsonValueKind.Object && e.TryGetProperty("message", out _))
+                        .Select(static e => e.GetProperty("message").ToString()),
+                ]
+                : [];
         return errors.Length > 0 ? string.Join("; ", errors) : "no reason";
     }
 
     private async Task<(HttpStatusCode Status, byte[] Body)> SendAsync(
-        HttpRequestMessage request, Uri address, ByteString rootPem, CancellationToken cancellationToken)
+        HttpRequestMessage request,
+        Uri address,
+        ByteString rootPem,
+        CancellationToken cancellationToken
+    )
     {
         string? problem = null;
         using var handler = new SocketsHttpHandler
@@ -176,18 +194,20 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
                 problem is null
                     ? $"the external certificate authority at {address} does not respond: {e.Message}"
                     : $"cannot trust the external certificate authority at {address}: {problem}",
-                e);
+                e
+            );
         }
         catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
                 $"the external certificate authority at {address} did not respond within {Timeout.TotalSeconds:0} s",
-                e);
+                e
+            );
         }
     }
 
     private string? Validate(Uri address, X509Certificate? certificate, X509Chain? chain, ByteString rootPem) =>
         TlsMaterial.Validate(certificate, chain, TlsMaterial.OpenRoots(rootPem), CertificatePurpose.Server, _time.GetUtcNow())
-            ?? (((X509Certificate2)certificate!).MatchesHostname(address.Host) ? null : $"its certificate is not valid for {address.Host}");
+        ?? (((X509Certificate2)certificate!).MatchesHostname(address.Host) ? null : $"its certificate is not valid for {address.Host}");
 }

@@ -65,7 +65,8 @@ internal sealed class MonitoredTcpStream : NetworkStream
             info[2],
             info[3],
             TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[44..])),
-            TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[56..])));
+            TimeSpan.FromMilliseconds(BitConverter.ToUInt32(info[56..]))
+        );
         lock (_detector)
         {
             if (!_detector.Step(state, TimeSpan.FromMilliseconds(Environment.TickCount64)))

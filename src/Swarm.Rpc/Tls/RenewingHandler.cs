@@ -116,18 +116,20 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         public Pool(TlsDialer dialer, IPeerCredentials? own)
         {
             (Dialer, Own) = (dialer, own);
-            Invoker = new HttpMessageInvoker(new SocketsHttpHandler
-            {
-                ConnectCallback = (_, cancellationToken) => dialer.DialAsync(cancellationToken),
+            Invoker = new HttpMessageInvoker(
+                new SocketsHttpHandler
+                {
+                    ConnectCallback = (_, cancellationToken) => dialer.DialAsync(cancellationToken),
 
-                // The dialer has its own time limit, with a better error message.
-                ConnectTimeout = Timeout.InfiniteTimeSpan,
-                UseProxy = false,
-                UseCookies = false,
-                AllowAutoRedirect = false,
-                EnableMultipleHttp2Connections = true,
-                PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-            });
+                    // The dialer has its own time limit, with a better error message.
+                    ConnectTimeout = Timeout.InfiniteTimeSpan,
+                    UseProxy = false,
+                    UseCookies = false,
+                    AllowAutoRedirect = false,
+                    EnableMultipleHttp2Connections = true,
+                    PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+                }
+            );
         }
 
         public TlsDialer Dialer { get; }

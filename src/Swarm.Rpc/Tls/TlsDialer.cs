@@ -41,9 +41,12 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
         catch (OperationCanceledException e) when (timeout.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable,
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable,
                 $"no response from {address} within {options.ConnectTimeout.TotalSeconds:0.#} s. "
-                + "Check the address and that the manager is running.", new NotConnectedException(e));
+                    + "Check the address and that the manager is running.",
+                new NotConnectedException(e)
+            );
         }
         catch (SwarmException e)
         {
@@ -65,13 +68,16 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         catch (SocketException e)
         {
             socket.Dispose();
-            string hint = !local ? "Check the address and that the manager is running."
+            string hint =
+                !local ? "Check the address and that the manager is running."
                 : e.SocketErrorCode == SocketError.AccessDenied ? "Only the user that runs the manager can open its socket."
                 : "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket).";
 
             // For a path that does not exist, .NET reports "Cannot assign requested address".
-            string reason = local && e.SocketErrorCode == SocketError.AddressNotAvailable ? "the socket does not exist"
-                : e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain ? "no DNS server knows this name"
+            string reason =
+                local && e.SocketErrorCode == SocketError.AddressNotAvailable ? "the socket does not exist"
+                : e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain
+                    ? "no DNS server knows this name"
                 : e.Message;
             throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: {reason}. {hint}", e);
         }
@@ -97,21 +103,25 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                     EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
-                    RemoteCertificateValidationCallback = (_, certificate, chain, _) => (problem = ValidateServer(certificate, chain)) is null,
+                    RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                        (problem = ValidateServer(certificate, chain)) is null,
                 },
-                cancellationToken);
+                cancellationToken
+            );
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             await tls.DisposeAsync();
             throw problem is not null
                 ? new SwarmException(SwarmErrorCode.Unauthenticated, $"cannot trust the server at {address}: {problem}", e)
-                : e is AuthenticationException
-                    ? new SwarmException(SwarmErrorCode.Unauthenticated,
-                        $"no secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
-                        + $"The server does not trust this {trust.Side} or does not use TLS.", e)
-                    : new SwarmException(SwarmErrorCode.Unavailable,
-                        $"{address} closed the connection during the handshake: {e.Message}", e);
+            : e is AuthenticationException
+                ? new SwarmException(
+                    SwarmErrorCode.Unauthenticated,
+                    $"no secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
+                        + $"The server does not trust this {trust.Side} or does not use TLS.",
+                    e
+                )
+            : new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection during the handshake: {e.Message}", e);
         }
         catch
         {
@@ -123,7 +133,10 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         if (tls.NegotiatedApplicationProtocol is { Protocol.Length: > 0 } named && named != SslApplicationProtocol.Http2)
         {
             await tls.DisposeAsync();
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"{address} does not use HTTP/2, so it is not a manager. Check the address.");
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"{address} does not use HTTP/2, so it is not a manager. Check the address."
+            );
         }
 
         if (trust.IsVerified && tls.RemoteCertificate is X509Certificate2 { NotAfter: var end })
@@ -148,10 +161,18 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
 
         string? problem = TlsMaterial.Validate(
-            certificate, chain, TlsMaterial.OpenRoots(root), CertificatePurpose.Server, options.Time.GetUtcNow());
-        return problem ?? (CertificatePathValidator.HasName((X509Certificate2)certificate!, serverName)
-            ? null
-            : $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster.");
+            certificate,
+            chain,
+            TlsMaterial.OpenRoots(root),
+            CertificatePurpose.Server,
+            options.Time.GetUtcNow()
+        );
+        return problem
+            ?? (
+                CertificatePathValidator.HasName((X509Certificate2)certificate!, serverName)
+                    ? null
+                    : $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster."
+            );
     }
 }
 
@@ -212,9 +233,12 @@ internal sealed class ClientSslStream(Stream plain, string address, string? side
         }
     }
 
-    private SwarmException Rejected(Exception? cause) => _rejection ??= side is not null
-        ? new SwarmException(SwarmErrorCode.Unauthenticated,
-            $"the manager at {address} rejected this {side}'s certificate. The certificate may have expired or belong to another cluster.",
-            cause)
-        : new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection without a response", cause);
+    private SwarmException Rejected(Exception? cause) =>
+        _rejection ??= side is not null
+            ? new SwarmException(
+                SwarmErrorCode.Unauthenticated,
+                $"the manager at {address} rejected this {side}'s certificate. The certificate may have expired or belong to another cluster.",
+                cause
+            )
+            : new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection without a response", cause);
 }

@@ -57,26 +57,27 @@ internal sealed class TlsMaterial
         Opened.GetValue(credentials, static c => new TlsMaterial(c, OperatingSystem.IsWindows()));
 
     public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
-    {
-        IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
-        foreach (X509Certificate2 root in roots)
         {
-            CertificateSignature.KeepKey(root);
-        }
+            IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
+            foreach (X509Certificate2 root in roots)
+            {
+                CertificateSignature.KeepKey(root);
+            }
 
-        return roots;
-    });
+            return roots;
+        });
 
     /// <summary>
     /// Creates a policy with which the platform builds a short chain and does not use the network. The result of the platform's validation
     /// is ignored.
     /// </summary>
-    public static X509ChainPolicy OfflineChainPolicy() => new()
-    {
-        RevocationMode = X509RevocationMode.NoCheck,
-        TrustMode = X509ChainTrustMode.CustomRootTrust,
-        DisableCertificateDownloads = true,
-    };
+    public static X509ChainPolicy OfflineChainPolicy() =>
+        new()
+        {
+            RevocationMode = X509RevocationMode.NoCheck,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            DisableCertificateDownloads = true,
+        };
 
     /// <summary>Validates the certificate of a peer.</summary>
     /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
@@ -85,7 +86,8 @@ internal sealed class TlsMaterial
         X509Chain? chain,
         IReadOnlyList<X509Certificate2> roots,
         CertificatePurpose purpose,
-        DateTimeOffset now)
+        DateTimeOffset now
+    )
     {
         if (certificate is not X509Certificate2 leaf)
         {

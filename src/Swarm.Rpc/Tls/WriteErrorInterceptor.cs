@@ -12,7 +12,9 @@ namespace Swarm.Rpc.Tls;
 internal sealed class WriteErrorInterceptor : Interceptor
 {
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        ClientInterceptorContext<TRequest, TResponse> context, AsyncClientStreamingCallContinuation<TRequest, TResponse> continuation)
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncClientStreamingCallContinuation<TRequest, TResponse> continuation
+    )
     {
         AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
         return new AsyncClientStreamingCall<TRequest, TResponse>(
@@ -21,11 +23,14 @@ internal sealed class WriteErrorInterceptor : Interceptor
             call.ResponseHeadersAsync,
             call.GetStatus,
             call.GetTrailers,
-            call.Dispose);
+            call.Dispose
+        );
     }
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        ClientInterceptorContext<TRequest, TResponse> context, AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation)
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncDuplexStreamingCallContinuation<TRequest, TResponse> continuation
+    )
     {
         AsyncDuplexStreamingCall<TRequest, TResponse> call = continuation(context);
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
@@ -34,7 +39,8 @@ internal sealed class WriteErrorInterceptor : Interceptor
             call.ResponseHeadersAsync,
             call.GetStatus,
             call.GetTrailers,
-            call.Dispose);
+            call.Dispose
+        );
     }
 
     private sealed class Writer<T>(IClientStreamWriter<T> inner) : IClientStreamWriter<T>

@@ -53,19 +53,24 @@ internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         if (name.Length == 0 || path.Length == 0)
         {
             throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"'{name}={path}' is not a volume plugin: use a name and the path of its socket");
+                SwarmErrorCode.InvalidArgument,
+                $"'{name}={path}' is not a volume plugin: use a name and the path of its socket"
+            );
         }
 
         UnixDomainSocketEndPoint endPoint = RpcAddress.ParseSocket(path);
-        return GrpcChannel.ForAddress("http://localhost", new GrpcChannelOptions
-        {
-            HttpHandler = new SocketsHttpHandler
+        return GrpcChannel.ForAddress(
+            "http://localhost",
+            new GrpcChannelOptions
             {
-                UseProxy = false,
-                ConnectCallback = (_, cancellationToken) => ConnectAsync(name, endPoint, cancellationToken),
-            },
-            DisposeHttpClient = true,
-        });
+                HttpHandler = new SocketsHttpHandler
+                {
+                    UseProxy = false,
+                    ConnectCallback = (_, cancellationToken) => ConnectAsync(name, endPoint, cancellationToken),
+                },
+                DisposeHttpClient = true,
+            }
+        );
     }
 
     private static async ValueTask<Stream> ConnectAsync(string name, UnixDomainSocketEndPoint endPoint, CancellationToken cancellationToken)
@@ -80,7 +85,10 @@ internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         {
             socket.Dispose();
             throw new SwarmException(
-                SwarmErrorCode.Unavailable, $"cannot connect to volume plugin {name} at {endPoint}. Check that the plugin runs.", e);
+                SwarmErrorCode.Unavailable,
+                $"cannot connect to volume plugin {name} at {endPoint}. Check that the plugin runs.",
+                e
+            );
         }
         catch
         {

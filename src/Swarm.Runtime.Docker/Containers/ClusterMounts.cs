@@ -21,7 +21,11 @@ internal static class ClusterMounts
     /// <exception cref="TaskControllerException">Fatal: the managers selected no volume for a mount. Temporary: a volume is not available
     /// yet.</exception>
     public static ContainerSpec Resolve(
-        ClusterTask task, ContainerSpec spec, ContainerPlanContext context, out IReadOnlyList<DeviceMapping> devices)
+        ClusterTask task,
+        ContainerSpec spec,
+        ContainerPlanContext context,
+        out IReadOnlyList<DeviceMapping> devices
+    )
     {
         List<DeviceMapping> found = [];
         devices = found;
@@ -36,10 +40,14 @@ internal static class ClusterMounts
             Mount resolved = mount.Type == MountType.Cluster ? ToBind(task, mount, context.Dependencies) : mount;
             if (mount.Type == MountType.Cluster && context.IsDevice(resolved.Source))
             {
-                found.Add(new DeviceMapping
-                {
-                    PathOnHost = resolved.Source, PathInContainer = resolved.Target, CgroupPermissions = mount.Readonly ? "r" : "rwm",
-                });
+                found.Add(
+                    new DeviceMapping
+                    {
+                        PathOnHost = resolved.Source,
+                        PathInContainer = resolved.Target,
+                        CgroupPermissions = mount.Readonly ? "r" : "rwm",
+                    }
+                );
             }
             else
             {
@@ -57,8 +65,11 @@ internal static class ClusterMounts
         return new Mount
         {
             Type = MountType.Bind,
-            Source = dependencies.GetVolumePath(volume.Id) ?? throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary, $"cluster volume {mount.Source} is not available on this node yet"),
+            Source = dependencies.GetVolumePath(volume.Id)
+                ?? throw new TaskControllerException(
+                    TaskControllerErrorKind.Temporary,
+                    $"cluster volume {mount.Source} is not available on this node yet"
+                ),
             Target = mount.Target,
             Readonly = mount.Readonly,
         };

@@ -16,8 +16,10 @@ internal static class ContainerEnd
     /// <summary>Gets whether the labels of a container show that it belongs to a task.</summary>
     public static bool BelongsTo(IDictionary<string, string>? labels, ClusterTask task) =>
         labels is not null
-        && labels.TryGetValue(ContainerLabels.Owner, out string? owner) && owner == task.NodeId
-        && labels.TryGetValue(ContainerLabels.TaskId, out string? id) && id == task.Id;
+        && labels.TryGetValue(ContainerLabels.Owner, out string? owner)
+        && owner == task.NodeId
+        && labels.TryGetValue(ContainerLabels.TaskId, out string? id)
+        && id == task.Id;
 
     /// <summary>True if the program was started. It may have ended already.</summary>
     public static bool WasStarted(ContainerInspectResponse container) =>
@@ -36,9 +38,12 @@ internal static class ContainerEnd
         HealthcheckResult? last = container.State?.Health?.Log?.LastOrDefault();
         string output = (last?.Output ?? "").Trim().ReplaceLineEndings(" ");
         output = output.Length > MaxProbeText ? output[..MaxProbeText] + "…" : output;
-        return last is null ? "unhealthy container" : string.Create(
-            CultureInfo.InvariantCulture,
-            $"unhealthy container: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}");
+        return last is null
+            ? "unhealthy container"
+            : string.Create(
+                CultureInfo.InvariantCulture,
+                $"unhealthy container: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
+            );
     }
 
     /// <summary>
@@ -76,7 +81,8 @@ internal static class ContainerEnd
             throw Removed(name);
         }
 
-        string reason = state.OOMKilled || outOfMemory ? ": out of memory: it exceeded its limit"
+        string reason =
+            state.OOMKilled || outOfMemory ? ": out of memory: it exceeded its limit"
             : !string.IsNullOrEmpty(state.Error) ? $": {state.Error.Trim()}"
             : code == Killed && !isStopped ? $": killed from outside by SIGKILL{LimitText(container)}"
             : "";
@@ -84,9 +90,10 @@ internal static class ContainerEnd
     }
 
     // The kernel uses the same signal if memory is missing, and a busy engine may not notice the reason.
-    private static string LimitText(ContainerInspectResponse container) => container.HostConfig is { Memory: > 0 } host
-        ? string.Create(CultureInfo.InvariantCulture, $", or because it exceeded its memory limit of {host.Memory} bytes")
-        : "";
+    private static string LimitText(ContainerInspectResponse container) =>
+        container.HostConfig is { Memory: > 0 } host
+            ? string.Create(CultureInfo.InvariantCulture, $", or because it exceeded its memory limit of {host.Memory} bytes")
+            : "";
 
     public static TaskExitException Removed(string name) =>
         new(TaskExitException.UnknownExitCode, $"container {name} was removed from outside");

@@ -18,11 +18,12 @@ internal static class ContainerNetworks
     /// <param name="task">The task.</param>
     /// <param name="cluster">The networks of the cluster, with their names in the engine.</param>
     public static IReadOnlyList<ContainerJoin> Of(ClusterTask task, IReadOnlyList<ContainerNetwork> cluster) =>
-    [
-        .. cluster.Select(network => new ContainerJoin(network.Name, Endpoint(task, network))),
-        .. task.Networks.Where(static a => a.Network?.Spec is not null && LocalNetworks.IsPredefined(a.Network))
-            .Select(static a => new ContainerJoin(a.Network.Spec.Annotations.Name, Endpoint: null)),
-    ];
+        [
+            .. cluster.Select(network => new ContainerJoin(network.Name, Endpoint(task, network))),
+            .. task
+                .Networks.Where(static a => a.Network?.Spec is not null && LocalNetworks.IsPredefined(a.Network))
+                .Select(static a => new ContainerJoin(a.Network.Spec.Annotations.Name, Endpoint: null)),
+        ];
 
     /// <summary>Adds the first network and the DNS servers to the request for a new container.</summary>
     public static void Put(IReadOnlyList<ContainerJoin> joins, IReadOnlyList<ContainerNetwork> cluster, CreateContainerParameters create)
@@ -43,7 +44,13 @@ internal static class ContainerNetworks
 
         // The servers of the cluster come first, because other servers respond that the names of services do not exist.
         List<string> servers =
-            [.. cluster.SelectMany(static n => n.DnsServers).Select(static a => a.ToString()).Distinct(StringComparer.Ordinal).Take(MaxDnsServers)];
+        [
+            .. cluster
+                .SelectMany(static n => n.DnsServers)
+                .Select(static a => a.ToString())
+                .Distinct(StringComparer.Ordinal)
+                .Take(MaxDnsServers),
+        ];
         if (servers.Count > 0)
         {
             create.HostConfig.DNS = [.. servers, .. create.HostConfig.DNS ?? []];
@@ -74,7 +81,10 @@ internal static class ContainerNetworks
     }
 
     private static IEnumerable<string> GetNames(ClusterTask task, NetworkAttachment attachment) =>
-        (attachment?.Aliases ?? []).Append(task.ServiceAnnotations?.Name ?? "").Where(static n => n.Length > 0).Distinct(StringComparer.Ordinal);
+        (attachment?.Aliases ?? [])
+            .Append(task.ServiceAnnotations?.Name ?? "")
+            .Where(static n => n.Length > 0)
+            .Distinct(StringComparer.Ordinal);
 
     private static string AddressOf(ContainerNetwork network, AddressFamily family) =>
         network.Addresses.FirstOrDefault(a => a.AddressFamily == family)?.ToString() ?? "";

@@ -22,7 +22,8 @@ internal sealed record ContainerPlan(
     bool HasHealthcheck,
     TimeSpan StopGrace,
     string? RegistryAuth,
-    IReadOnlyList<DependencyFile> Files);
+    IReadOnlyList<DependencyFile> Files
+);
 
 /// <summary>The input of a plan, except the task.</summary>
 /// <param name="NodeId">The id of the node that creates the container.</param>
@@ -31,7 +32,11 @@ internal sealed record ContainerPlan(
 /// host.</param>
 /// <param name="Dependencies">The secrets and configs of this node.</param>
 internal sealed record ContainerPlanContext(
-    string NodeId, EngineApiVersion EngineApiVersion, string? SecretsDirectory, ITaskDependencies Dependencies)
+    string NodeId,
+    EngineApiVersion EngineApiVersion,
+    string? SecretsDirectory,
+    ITaskDependencies Dependencies
+)
 {
     /// <summary>The host name and platform for templates. Null if unknown.</summary>
     public NodeDescription? Node { get; init; }

@@ -36,7 +36,12 @@ internal static partial class ContainerPlanner
             host.Memory = limits.MemoryBytes;
 
             // The engine uses the sum of memory and swap.
-            host.MemorySwap = resources.SwapBytes switch { null => 0, -1 => -1, { } swap => limits.MemoryBytes + swap };
+            host.MemorySwap = resources.SwapBytes switch
+            {
+                null => 0,
+                -1 => -1,
+                { } swap => limits.MemoryBytes + swap,
+            };
         }
 
         if (limits.NanoCpus > 0 && engine >= Mounts)

@@ -27,7 +27,8 @@ internal static partial class ContainerPlanner
     public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
     {
         ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the specification contains no container");
-        ImageReference image = spec.Image.Length == 0 ? throw new TaskControllerException("the specification contains no image")
+        ImageReference image =
+            spec.Image.Length == 0 ? throw new TaskControllerException("the specification contains no image")
             : ImageReference.FindProblem(spec.Image) is { } problem ? throw new TaskControllerException(problem)
             : ImageReference.Parse(spec.Image);
         VersionGates.Check(task, context.EngineApiVersion);
@@ -63,7 +64,8 @@ internal static partial class ContainerPlanner
             spec.Healthcheck is { Test: [not "NONE", ..] },
             StopGrace(spec) ?? DefaultStopGrace,
             NullIfEmpty(spec.PullOptions?.RegistryAuth ?? ""),
-            files);
+            files
+        );
     }
 
     /// <summary>Gets the grace period of a container. Null if the specification contains none.</summary>
@@ -94,8 +96,18 @@ internal static partial class ContainerPlanner
             CapDrop = OrNull(spec.CapabilityDrop),
             OomScoreAdj = spec.OomScoreAdj,
             PidsLimit = spec.PidsLimit > 0 ? spec.PidsLimit : null,
-            Ulimits = spec.Ulimits.Count == 0 ? null
-                : [.. spec.Ulimits.Select(static limit => new Ulimit { Name = limit.Name, Soft = limit.Soft, Hard = limit.Hard })],
+            Ulimits =
+                spec.Ulimits.Count == 0
+                    ? null
+                    :
+                    [
+                        .. spec.Ulimits.Select(static limit => new Ulimit
+                        {
+                            Name = limit.Name,
+                            Soft = limit.Soft,
+                            Hard = limit.Hard,
+                        }),
+                    ],
             ExtraHosts = ExtraHosts(spec),
             DNS = OrNull(spec.DnsConfig?.Nameservers),
             DNSSearch = OrNull(spec.DnsConfig?.Search),
@@ -108,7 +120,8 @@ internal static partial class ContainerPlanner
         {
             host.LogConfig = new LogConfig
             {
-                Type = driver.Name, Config = new SortedDictionary<string, string>(driver.Options, StringComparer.Ordinal),
+                Type = driver.Name,
+                Config = new SortedDictionary<string, string>(driver.Options, StringComparer.Ordinal),
             };
         }
 
@@ -117,11 +130,13 @@ internal static partial class ContainerPlanner
 
     // The specification uses the format ADDRESS NAME ALIAS…. The engine needs one NAME:ADDRESS for each name.
     private static List<string>? ExtraHosts(ContainerSpec spec) =>
-        OrNull(spec.Hosts.SelectMany(static line =>
-        {
-            string[] words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-            return words.Skip(1).Select(name => $"{name}:{words[0]}");
-        }));
+        OrNull(
+            spec.Hosts.SelectMany(static line =>
+            {
+                string[] words = line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+                return words.Skip(1).Select(name => $"{name}:{words[0]}");
+            })
+        );
 
     private static List<string>? Environment(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
     {
@@ -166,7 +181,8 @@ internal static partial class ContainerPlanner
             if (port.TargetPort is 0 or > ushort.MaxValue || port.PublishedPort > ushort.MaxValue)
             {
                 throw new TaskControllerException(
-                    $"port {port.PublishedPort}:{port.TargetPort} is out of range: use 1 to {ushort.MaxValue}");
+                    $"port {port.PublishedPort}:{port.TargetPort} is out of range: use 1 to {ushort.MaxValue}"
+                );
             }
 
             string key = string.Create(CultureInfo.InvariantCulture, $"{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}");
@@ -177,22 +193,30 @@ internal static partial class ContainerPlanner
                 create.HostConfig.PortBindings[key] = bindings = [];
             }
 
-            bindings.Add(new PortBinding
-            {
-                HostPort = port.PublishedPort == 0 ? "" : port.PublishedPort.ToString(CultureInfo.InvariantCulture),
-            });
+            bindings.Add(
+                new PortBinding { HostPort = port.PublishedPort == 0 ? "" : port.PublishedPort.ToString(CultureInfo.InvariantCulture) }
+            );
         }
     }
 
     private static void PutMounts(
-        ContainerSpec spec, IReadOnlyList<DependencyFile> files, TaskTemplate template, EngineApiVersion engine,
-        CreateContainerParameters create)
+        ContainerSpec spec,
+        IReadOnlyList<DependencyFile> files,
+        TaskTemplate template,
+        EngineApiVersion engine,
+        CreateContainerParameters create
+    )
     {
         List<EngineMount> mounts =
         [
             .. spec.Mounts.Select(mount => MountPlanner.Plan(mount, template)),
-            .. files.Select(static file =>
-                new EngineMount { Type = "bind", Source = file.HostPath, Target = file.Target, ReadOnly = true }),
+            .. files.Select(static file => new EngineMount
+            {
+                Type = "bind",
+                Source = file.HostPath,
+                Target = file.Target,
+                ReadOnly = true,
+            }),
         ];
         var targets = new HashSet<string>(StringComparer.Ordinal);
         foreach (EngineMount mount in mounts)
@@ -223,7 +247,9 @@ internal static partial class ContainerPlanner
     private static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
     private static TimeSpan? Optional(Duration? duration, string what) =>
-        duration is null ? null : Duration(duration, what) is { Ticks: > 0 } span ? span : null;
+        duration is null ? null
+        : Duration(duration, what) is { Ticks: > 0 } span ? span
+        : null;
 
     private static TimeSpan Duration(Duration duration, string what)
     {

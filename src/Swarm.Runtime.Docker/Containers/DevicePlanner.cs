@@ -26,10 +26,18 @@ internal static partial class DevicePlanner
         DeviceMapping[] files =
         [
             .. volumes,
-            .. names.Where(static name => name.StartsWith("/dev/", StringComparison.Ordinal))
-                .SelectMany(static name => name.Split(PathSeparator, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+            .. names
+                .Where(static name => name.StartsWith("/dev/", StringComparison.Ordinal))
+                .SelectMany(static name =>
+                    name.Split(PathSeparator, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                )
                 .Distinct(StringComparer.Ordinal)
-                .Select(static path => new DeviceMapping { PathOnHost = path, PathInContainer = path, CgroupPermissions = "rwm" }),
+                .Select(static path => new DeviceMapping
+                {
+                    PathOnHost = path,
+                    PathInContainer = path,
+                    CgroupPermissions = "rwm",
+                }),
         ];
         if (files.Length > 0)
         {
@@ -51,7 +59,17 @@ internal static partial class DevicePlanner
 
         if (gpus.Length > 0)
         {
-            host.DeviceRequests.Add(new DeviceRequest { Driver = "nvidia", DeviceIDs = [.. gpus], Capabilities = [["gpu"]] });
+            host.DeviceRequests.Add(
+                new DeviceRequest
+                {
+                    Driver = "nvidia",
+                    DeviceIDs = [.. gpus],
+                    Capabilities =
+                    [
+                        ["gpu"],
+                    ],
+                }
+            );
         }
     }
 

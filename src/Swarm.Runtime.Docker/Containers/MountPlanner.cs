@@ -65,7 +65,8 @@ internal static class MountPlanner
             if (mount.Source.Contains(':', StringComparison.Ordinal) || mount.Target.Contains(':', StringComparison.Ordinal))
             {
                 throw new TaskControllerException(
-                    $"mount of '{mount.Source}' at '{mount.Target}': a path with a colon needs Docker Engine API 1.25 or newer");
+                    $"mount of '{mount.Source}' at '{mount.Target}': a path with a colon needs Docker Engine API 1.25 or newer"
+                );
             }
 
             string[] options =
@@ -75,7 +76,8 @@ internal static class MountPlanner
                 .. mount.VolumeOptions?.NoCopy == true ? ["nocopy"] : Array.Empty<string>(),
             ];
             (create.HostConfig.Binds ??= []).Add(
-                $"{mount.Source}:{mount.Target}" + (options.Length > 0 ? ":" + string.Join(',', options) : ""));
+                $"{mount.Source}:{mount.Target}" + (options.Length > 0 ? ":" + string.Join(',', options) : "")
+            );
         }
     }
 
@@ -108,28 +110,33 @@ internal static class MountPlanner
         // Docker Engines ignore other wrong options.
         bool bind = mount.Type != MountType.Bind && mount.BindOptions is { } b && !b.Equals(new Api.Mount.Types.BindOptions());
         bool volume = mount.Type == MountType.Bind && mount.VolumeOptions is { } v && !v.Equals(new Api.Mount.Types.VolumeOptions());
-        string? options = bind ? "a bind" : volume ? "a volume" : null;
+        string? options =
+            bind ? "a bind"
+            : volume ? "a volume"
+            : null;
         return options is null ? null : $"it has options for {options}, but its type is {mount.Type.ToString().ToLowerInvariant()}";
     }
 
-    private static EngineBindOptions Bind(Api.Mount.Types.BindOptions options) => new()
-    {
-        Propagation = options.Propagation.ToString().ToLowerInvariant(),
-        NonRecursive = options.Nonrecursive ? true : null,
-        CreateMountpoint = options.Createmountpoint ? true : null,
-        ReadOnlyNonRecursive = options.Readonlynonrecursive ? true : null,
-        ReadOnlyForceRecursive = options.Readonlyforcerecursive ? true : null,
-    };
+    private static EngineBindOptions Bind(Api.Mount.Types.BindOptions options) =>
+        new()
+        {
+            Propagation = options.Propagation.ToString().ToLowerInvariant(),
+            NonRecursive = options.Nonrecursive ? true : null,
+            CreateMountpoint = options.Createmountpoint ? true : null,
+            ReadOnlyNonRecursive = options.Readonlynonrecursive ? true : null,
+            ReadOnlyForceRecursive = options.Readonlyforcerecursive ? true : null,
+        };
 
-    private static EngineVolumeOptions Volume(Api.Mount.Types.VolumeOptions options, TaskTemplate template) => new()
-    {
-        NoCopy = options.Nocopy,
-        Labels = options.Labels.Count > 0 ? Expand(options.Labels, "a volume label", template) : null,
-        Subpath = options.Subpath.Length > 0 ? options.Subpath : null,
-        DriverConfig = options.DriverConfig is { } driver
-            ? new EngineDriver { Name = driver.Name, Options = Expand(driver.Options, "a volume option", template) }
-            : null,
-    };
+    private static EngineVolumeOptions Volume(Api.Mount.Types.VolumeOptions options, TaskTemplate template) =>
+        new()
+        {
+            NoCopy = options.Nocopy,
+            Labels = options.Labels.Count > 0 ? Expand(options.Labels, "a volume label", template) : null,
+            Subpath = options.Subpath.Length > 0 ? options.Subpath : null,
+            DriverConfig = options.DriverConfig is { } driver
+                ? new EngineDriver { Name = driver.Name, Options = Expand(driver.Options, "a volume option", template) }
+                : null,
+        };
 
     private static SortedDictionary<string, string> Expand(IDictionary<string, string> map, string what, TaskTemplate template)
     {
@@ -145,14 +152,15 @@ internal static class MountPlanner
     /// <summary>Gets whether a file system in memory has options. Docker's managers store the text "null" if there are none.</summary>
     public static bool HasOptions(Api.Mount.Types.TmpfsOptions options) => options.Options is not ("" or "null");
 
-    private static EngineTmpfsOptions Tmpfs(Api.Mount.Types.TmpfsOptions options) => new()
-    {
-        SizeBytes = options.SizeBytes > 0 ? options.SizeBytes : null,
+    private static EngineTmpfsOptions Tmpfs(Api.Mount.Types.TmpfsOptions options) =>
+        new()
+        {
+            SizeBytes = options.SizeBytes > 0 ? options.SizeBytes : null,
 
-        // The bits are those of Unix. Specs of earlier versions of this project can contain the bits of Go.
-        Mode = options.Mode != 0 ? (options.Mode & 0xFFF) | (uint)GoFileMode.ToUnix(options.Mode) : null,
-        Options = HasOptions(options) ? ReadOptions(options.Options) : null,
-    };
+            // The bits are those of Unix. Specs of earlier versions of this project can contain the bits of Go.
+            Mode = options.Mode != 0 ? (options.Mode & 0xFFF) | (uint)GoFileMode.ToUnix(options.Mode) : null,
+            Options = HasOptions(options) ? ReadOptions(options.Options) : null,
+        };
 
     // The format is a JSON list of lists with one or two strings, for example [["noexec"],["uid","1000"]].
     private static List<IList<string>> ReadOptions(string json)
@@ -160,8 +168,12 @@ internal static class MountPlanner
         try
         {
             using var document = JsonDocument.Parse(json);
-            return [.. document.RootElement.EnumerateArray().Select(static IList<string> (option) =>
-                [.. option.EnumerateArray().Select(static word => word.GetString() ?? "")])];
+            return
+            [
+                .. document
+                    .RootElement.EnumerateArray()
+                    .Select(static IList<string> (option) => [.. option.EnumerateArray().Select(static word => word.GetString() ?? "")]),
+            ];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -175,9 +187,9 @@ internal static class MountPlanner
         [
             .. mount.ReadOnly == true ? ["ro"] : Array.Empty<string>(),
             .. mount.TmpfsOptions?.SizeBytes is { } size
-                ? [string.Create(CultureInfo.InvariantCulture, $"size={size}")] : Array.Empty<string>(),
-            .. mount.TmpfsOptions?.Mode is { } mode
-                ? ["mode=" + Convert.ToString(mode, 8)] : Array.Empty<string>(),
+                ? [string.Create(CultureInfo.InvariantCulture, $"size={size}")]
+                : Array.Empty<string>(),
+            .. mount.TmpfsOptions?.Mode is { } mode ? ["mode=" + Convert.ToString(mode, 8)] : Array.Empty<string>(),
         ];
         return string.Join(',', options);
     }

@@ -33,9 +33,11 @@ internal static class SecurityOptions
         if (privileges.SelinuxContext is { } selinux)
         {
             options.AddRange(selinux.Disable ? ["label=disable"] : Array.Empty<string>());
-            options.AddRange(new[] { ("user", selinux.User), ("role", selinux.Role), ("level", selinux.Level), ("type", selinux.Type) }
-                .Where(static label => label.Item2.Length > 0)
-                .Select(static label => $"label={label.Item1}:{label.Item2}"));
+            options.AddRange(
+                new[] { ("user", selinux.User), ("role", selinux.Role), ("level", selinux.Level), ("type", selinux.Type) }
+                    .Where(static label => label.Item2.Length > 0)
+                    .Select(static label => $"label={label.Item1}:{label.Item2}")
+            );
         }
 
         switch (privileges.Seccomp?.Mode)

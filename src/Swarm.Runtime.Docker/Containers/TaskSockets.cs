@@ -32,7 +32,10 @@ internal sealed class TaskSockets(Uri engine, string? api)
 
         if (FileStatus.Get(api!).Kind == FileKind.None)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"the socket {api} does not exist yet. The node tries again.");
+            throw new TaskControllerException(
+                TaskControllerErrorKind.Temporary,
+                $"the socket {api} does not exist yet. The node tries again."
+            );
         }
 
         string copy = SocketCopies.Create(api!, taskId, out bool isShared);
@@ -67,8 +70,15 @@ internal sealed class TaskSockets(Uri engine, string? api)
     // A task with the engine's socket controls the machine, so the API gives it no other rights. This is only true if both sockets have the
     // same owner: an engine can also belong to a user without these rights. The second path of the engine's socket, /run/docker.sock, is not
     // replaced.
-    private bool IsReplaced(string source) => api is not null && engine.Scheme == "unix"
-        && (source == api
-            || (source == engine.LocalPath && FileStatus.Get(api) is var own
-                && (own.Kind == FileKind.None || own.User == FileStatus.Get(source, followLink: true).User)));
+    private bool IsReplaced(string source) =>
+        api is not null
+        && engine.Scheme == "unix"
+        && (
+            source == api
+            || (
+                source == engine.LocalPath
+                && FileStatus.Get(api) is var own
+                && (own.Kind == FileKind.None || own.User == FileStatus.Get(source, followLink: true).User)
+            )
+        );
 }

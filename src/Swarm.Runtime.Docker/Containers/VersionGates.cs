@@ -22,25 +22,27 @@ internal static class VersionGates
         new("an init process (init)", new(1, 25), static t => Of(t).Init is not null),
         new("labels of a volume", new(1, 25), static t => AnyVolume(t, static o => o.Labels.Count > 0)),
         new("a volume driver of a mount", new(1, 25), static t => AnyVolume(t, static o => o.DriverConfig is not null)),
-        new(
-            "a start period of the health check", new(1, 29),
-            static t => Of(t).Healthcheck?.StartPeriod is { } d && d.ToTimeSpan() > default(TimeSpan)),
+        new("a start period of the health check", new(1, 29), static t =>
+            Of(t).Healthcheck?.StartPeriod is { } d && d.ToTimeSpan() > default(TimeSpan)
+        ),
         new("a mount of a named pipe", new(1, 32), static t => Of(t).Mounts.Any(static m => m.Type == MountType.Npipe)),
-        new(
-            "a published port of protocol SCTP", new(1, 37),
-            static t => HostPorts(t).Any(static p => p.Protocol == PortConfig.Types.Protocol.Sctp)),
+        new("a published port of protocol SCTP", new(1, 37), static t =>
+            HostPorts(t).Any(static p => p.Protocol == PortConfig.Types.Protocol.Sctp)
+        ),
         new("a non-recursive bind", new(1, 40), static t => AnyBind(t, static o => o.Nonrecursive)),
         new("a credential spec from a config", new(1, 40), static t =>
-            Of(t).Privileges?.CredentialSpec?.SourceCase == Privileges.Types.CredentialSpec.SourceOneofCase.Config),
+            Of(t).Privileges?.CredentialSpec?.SourceCase == Privileges.Types.CredentialSpec.SourceOneofCase.Config
+        ),
         new("a GPU or another device with a driver", new(1, 40), DevicePlanner.NeedsRequests),
         new("a bind mount that creates its source", new(1, 42), static t => AnyBind(t, static o => o.Createmountpoint)),
-        new(
-            "a start interval of the health check", new(1, 44),
-            static t => Of(t).Healthcheck?.StartInterval is { } d && d.ToTimeSpan() > default(TimeSpan)),
+        new("a start interval of the health check", new(1, 44), static t =>
+            Of(t).Healthcheck?.StartInterval is { } d && d.ToTimeSpan() > default(TimeSpan)
+        ),
         new("a recursive read-only bind mount", new(1, 44), static t => AnyBind(t, static o => o.Readonlyforcerecursive)),
         new("a subpath of a volume", new(1, 45), static t => AnyVolume(t, static o => o.Subpath.Length > 0)),
         new("options of a tmpfs mount", new(1, 46), static t =>
-            Of(t).Mounts.Any(static m => m.Type == MountType.Tmpfs && m.TmpfsOptions is { } o && MountPlanner.HasOptions(o))),
+            Of(t).Mounts.Any(static m => m.Type == MountType.Tmpfs && m.TmpfsOptions is { } o && MountPlanner.HasOptions(o))
+        ),
     ];
 
     /// <summary>Checks that the engine supports all features of a task.</summary>

@@ -55,18 +55,20 @@ internal static class ConnectionErrors
         return innermost.Message;
     }
 
-    private static string? Describe(bool isLocal, SocketError error) => error switch
-    {
-        // .NET reports ENOENT as this error.
-        SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {OtherAddress}",
-        SocketError.AccessDenied when isLocal =>
-            "permission to its socket is denied. Run this program as root or as a member of the socket's group, usually 'docker'",
-        SocketError.ConnectionRefused when isLocal => $"the socket exists, but no program listens on it. Start the engine. {OtherAddress}",
-        SocketError.ConnectionRefused => $"no program listens on this port. Start the engine, and check its port. {OtherAddress}",
-        SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {OtherAddress}",
-        SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.HostDown =>
-            "its host does not respond",
-        SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown => BrokenOff,
-        _ => null,
-    };
+    private static string? Describe(bool isLocal, SocketError error) =>
+        error switch
+        {
+            // .NET reports ENOENT as this error.
+            SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {OtherAddress}",
+            SocketError.AccessDenied when isLocal =>
+                "permission to its socket is denied. Run this program as root or as a member of the socket's group, usually 'docker'",
+            SocketError.ConnectionRefused when isLocal =>
+                $"the socket exists, but no program listens on it. Start the engine. {OtherAddress}",
+            SocketError.ConnectionRefused => $"no program listens on this port. Start the engine, and check its port. {OtherAddress}",
+            SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {OtherAddress}",
+            SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.HostDown =>
+                "its host does not respond",
+            SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown => BrokenOff,
+            _ => null,
+        };
 }

@@ -23,8 +23,11 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly Uri _endpoint = EndpointOf(options);
-    private readonly EngineAddress _address =
-        EngineAddress.Of(EndpointOf(options), options.CertificateDirectory, Environment.GetEnvironmentVariable);
+    private readonly EngineAddress _address = EngineAddress.Of(
+        EndpointOf(options),
+        options.CertificateDirectory,
+        Environment.GetEnvironmentVariable
+    );
 
     private EngineSession? _session;
     private Task<EngineSession>? _connecting;
@@ -39,7 +42,9 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             return given;
         }
 
-        string host = Environment.GetEnvironmentVariable(EngineAddress.HostVariable) is { Length: > 0 } set ? set : DockerExecutorOptions.DefaultEndpoint;
+        string host = Environment.GetEnvironmentVariable(EngineAddress.HostVariable) is { Length: > 0 } set
+            ? set
+            : DockerExecutorOptions.DefaultEndpoint;
         return Uri.TryCreate(host, UriKind.Absolute, out Uri? uri) && EngineAddress.IsKnown(uri)
             ? uri
             : throw new ArgumentException($"{EngineAddress.HostVariable} '{host}' must be {DockerExecutorOptions.Endpoints}.");
@@ -53,15 +58,18 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         EngineApiVersion oldest = EngineApiVersion.TryParse(engineOldest, out EngineApiVersion low) ? low : default;
         if (newest < EngineApiVersion.Oldest)
         {
-            throw Rejected($"Docker Engine {engineVersion} is too old: it has API {newest}, "
-                + $"but API {EngineApiVersion.Oldest} (Docker 1.12) or newer is required");
+            throw Rejected(
+                $"Docker Engine {engineVersion} is too old: it has API {newest}, "
+                    + $"but API {EngineApiVersion.Oldest} (Docker 1.12) or newer is required"
+            );
         }
 
         EngineApiVersion chosen = forced is null ? (newest < Newest ? newest : Newest) : EngineApiVersion.Parse(forced);
         return chosen > newest || chosen < oldest
             ? throw Rejected(
                 $"Docker Engine {engineVersion} supports API {oldest} to {newest}, "
-                + $"but {(forced is null ? "this executor supports at most" : "the option ApiVersion requires")} {chosen}")
+                    + $"but {(forced is null ? "this executor supports at most" : "the option ApiVersion requires")} {chosen}"
+            )
             : chosen;
     }
 
@@ -94,7 +102,10 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
     }
 
     public async Task<T> CallAsync<T>(
-        Func<DockerClient, CancellationToken, Task<T>> call, CancellationToken cancellationToken, TimeSpan? extra = null)
+        Func<DockerClient, CancellationToken, Task<T>> call,
+        CancellationToken cancellationToken,
+        TimeSpan? extra = null
+    )
     {
         EngineSession session = await ConnectAsync(cancellationToken);
         return await LimitAsync(token => call(session.Client, token), options.CallTimeout + (extra ?? TimeSpan.Zero), cancellationToken);
@@ -107,11 +118,16 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 await call(client, token);
                 return true;
             },
-            cancellationToken, extra);
+            cancellationToken,
+            extra
+        );
 
     /// <summary>Makes a call for an object that may not exist. Then it returns the default value.</summary>
     public async Task<T?> CallIfExistsAsync<T>(
-        Func<DockerClient, CancellationToken, Task<T>> call, CancellationToken cancellationToken, TimeSpan? extra = null)
+        Func<DockerClient, CancellationToken, Task<T>> call,
+        CancellationToken cancellationToken,
+        TimeSpan? extra = null
+    )
     {
         try
         {
@@ -125,17 +141,31 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     /// <summary>Lists containers, also those that do not run. Without filters, it lists all.</summary>
     public Task<IList<ContainerListResponse>> ListContainersAsync(
-        IDictionary<string, IDictionary<string, bool>>? filters, CancellationToken cancellationToken) => CallAsync<IList<ContainerListResponse>>(
-        (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true, Filters = filters }, token), cancellationToken);
+        IDictionary<string, IDictionary<string, bool>>? filters,
+        CancellationToken cancellationToken
+    ) =>
+        CallAsync<IList<ContainerListResponse>>(
+            (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true, Filters = filters }, token),
+            cancellationToken
+        );
 
     /// <summary>Creates the filters of a request. A filter without values is omitted.</summary>
-    public static Dictionary<string, IDictionary<string, bool>> Filters(params (string Name, IReadOnlyCollection<string> Values)[] filters) =>
-        filters.Where(static f => f.Values.Count > 0)
-            .ToDictionary(static f => f.Name, static IDictionary<string, bool> (f) => f.Values.ToDictionary(static v => v, static _ => true));
+    public static Dictionary<string, IDictionary<string, bool>> Filters(
+        params (string Name, IReadOnlyCollection<string> Values)[] filters
+    ) =>
+        filters
+            .Where(static f => f.Values.Count > 0)
+            .ToDictionary(
+                static f => f.Name,
+                static IDictionary<string, bool> (f) => f.Values.ToDictionary(static v => v, static _ => true)
+            );
 
     /// <summary>Formats a time for a request: the seconds since 1970, with nine decimal places.</summary>
     public static string FormatTime(DateTimeOffset time) =>
-        string.Create(CultureInfo.InvariantCulture, $"{time.ToUnixTimeSeconds()}.{time.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick:D9}");
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"{time.ToUnixTimeSeconds()}.{time.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick:D9}"
+        );
 
     /// <summary>Opens a connection for one request. If the engine uses TLS, the connection is encrypted, and the request is plain HTTP.</summary>
     public Task<Stream> OpenConnectionAsync(CancellationToken cancellationToken) =>
@@ -151,8 +181,11 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         try
         {
             using JsonDocument body = JsonDocument.Parse(e.ResponseBody ?? "");
-            if (body.RootElement.ValueKind == JsonValueKind.Object && body.RootElement.TryGetProperty("message", out JsonElement message)
-                && message.GetString() is { Length: > 0 } text)
+            if (
+                body.RootElement.ValueKind == JsonValueKind.Object
+                && body.RootElement.TryGetProperty("message", out JsonElement message)
+                && message.GetString() is { Length: > 0 } text
+            )
             {
                 return text.Trim().ReplaceLineEndings(" ");
             }
@@ -165,25 +198,28 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         return e.ResponseBody is { Length: > 0 } plain ? plain.Trim().ReplaceLineEndings(" ") : e.Message;
     }
 
-    public static bool IsUnreachable(Exception e) => e switch
-    {
-        HttpRequestException or IOException or SocketException or TimeoutException or ObjectDisposedException => true,
+    public static bool IsUnreachable(Exception e) =>
+        e switch
+        {
+            HttpRequestException or IOException or SocketException or TimeoutException or ObjectDisposedException => true,
 
-        // The response is incomplete, or it does not come from an engine.
-        JsonException => true,
+            // The response is incomplete, or it does not come from an engine.
+            JsonException => true,
 
-        // Contains one exception for each address of the engine's host.
-        AggregateException several => several.InnerExceptions.All(IsUnreachable),
-        DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
+            // Contains one exception for each address of the engine's host.
+            AggregateException several => several.InnerExceptions.All(IsUnreachable),
+            DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
 
-        // During its shutdown, an engine loses its connection to containerd before it closes its own socket.
-        DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api =>
-            GetMessage(api) is var text && (text.Contains("transport is closing", StringComparison.Ordinal)
-                || text.Contains("connection error: desc", StringComparison.Ordinal)
-                || text.Contains("context canceled", StringComparison.Ordinal)
-                || text.Contains("containerd.sock", StringComparison.Ordinal)),
-        _ => false,
-    };
+            // During its shutdown, an engine loses its connection to containerd before it closes its own socket.
+            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => GetMessage(api) is var text
+                && (
+                    text.Contains("transport is closing", StringComparison.Ordinal)
+                    || text.Contains("connection error: desc", StringComparison.Ordinal)
+                    || text.Contains("context canceled", StringComparison.Ordinal)
+                    || text.Contains("containerd.sock", StringComparison.Ordinal)
+                ),
+            _ => false,
+        };
 
     public void Dispose()
     {
@@ -215,7 +251,9 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                     using DockerClient probe = EngineTransport.Build(_address, null);
                     return await probe.System.GetVersionAsync(token);
                 },
-                options.CallTimeout, stop);
+                options.CallTimeout,
+                stop
+            );
             EngineApiVersion chosen = Choose(options.ApiVersion, version.Version, version.APIVersion, version.MinAPIVersion);
             lock (_lock)
             {
@@ -239,7 +277,8 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                     ? $"it uses TLS. Set {EngineAddress.TlsVariable} and {EngineAddress.CertificatesVariable}, or "
                         + $"DockerExecutorOptions.{nameof(DockerExecutorOptions.CertificateDirectory)}"
                     : text,
-                e);
+                e
+            );
         }
         finally
         {
@@ -261,7 +300,8 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw CreateUnreachableError(
-                clock.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0} s" : "it does not accept the connection");
+                clock.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0} s" : "it does not accept the connection"
+            );
         }
         catch (Exception e) when (IsUnreachable(e))
         {

@@ -15,12 +15,13 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
     private const int PlainPort = 2375;
     private const int TlsPort = 2376;
 
-    public static bool IsKnown(Uri endpoint) => endpoint.Scheme switch
-    {
-        "unix" => endpoint.LocalPath.Length > 1,
-        "tcp" or "http" or "https" => endpoint.Host.Length > 0,
-        _ => false,
-    };
+    public static bool IsKnown(Uri endpoint) =>
+        endpoint.Scheme switch
+        {
+            "unix" => endpoint.LocalPath.Length > 1,
+            "tcp" or "http" or "https" => endpoint.Host.Length > 0,
+            _ => false,
+        };
 
     /// <param name="endpoint">The endpoint from the options or DOCKER_HOST.</param>
     /// <param name="certificates">The certificate directory from the options. Null if it is not set.</param>
@@ -32,9 +33,13 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
             return new EngineAddress(new Uri("http://docker"), endpoint.LocalPath, null, false);
         }
 
-        bool isTls = endpoint.Scheme == "https"
+        bool isTls =
+            endpoint.Scheme == "https"
             || (endpoint.Scheme == "tcp" && (certificates is not null || variable(TlsVariable) is { Length: > 0 }));
-        int port = endpoint.Port > 0 ? endpoint.Port : isTls ? TlsPort : PlainPort;
+        int port =
+            endpoint.Port > 0 ? endpoint.Port
+            : isTls ? TlsPort
+            : PlainPort;
         Uri http = new UriBuilder(isTls ? "https" : "http", endpoint.Host, port, endpoint.AbsolutePath).Uri;
         if (!isTls)
         {
@@ -43,8 +48,10 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
 
         certificates ??= variable(CertificatesVariable) is { Length: > 0 } set ? set : null;
         return new EngineAddress(
-            http, null,
+            http,
+            null,
             certificates ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".docker"),
-            certificates is not null);
+            certificates is not null
+        );
     }
 }

@@ -22,9 +22,11 @@ internal readonly record struct EngineApiVersion(int Major, int Minor) : ICompar
     {
         version = default;
         string[] parts = (text ?? "").TrimStart('v').Split('.');
-        if (parts.Length != 2
+        if (
+            parts.Length != 2
             || !int.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out int major)
-            || !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int minor))
+            || !int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int minor)
+        )
         {
             return false;
         }

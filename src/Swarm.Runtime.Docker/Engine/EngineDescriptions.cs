@@ -2,12 +2,12 @@
 using Docker.DotNet.Models;
 using Swarm.Api;
 using Swarm.Core;
-using NodeDescription = Swarm.Api.NodeDescription;
-using Platform = Swarm.Api.Platform;
-using Resources = Swarm.Api.Resources;
 using EngineDescription = Swarm.Api.EngineDescription;
 using GenericResource = Swarm.Api.GenericResource;
+using NodeDescription = Swarm.Api.NodeDescription;
+using Platform = Swarm.Api.Platform;
 using PluginDescription = Swarm.Api.PluginDescription;
+using Resources = Swarm.Api.Resources;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -22,7 +22,11 @@ internal static class EngineDescriptions
 
     public static NodeDescription Of(SystemInfoResponse info)
     {
-        var engine = new EngineDescription { EngineVersion = info.ServerVersion ?? "", Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } };
+        var engine = new EngineDescription
+        {
+            EngineVersion = info.ServerVersion ?? "",
+            Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) },
+        };
         foreach (string label in info.Labels ?? [])
         {
             string[] parts = label.Split('=', 2);
@@ -33,8 +37,12 @@ internal static class EngineDescriptions
 
         // An engine lists the driver "overlay", but it can create such networks only as a member of Docker's own swarm. If the node has
         // networks, it reports the driver itself.
-        Add(NetworkDrivers.PluginType, info.Plugins?.Network?.Where(
-            static name => name != NetworkObjects.Overlay && !name.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal)));
+        Add(
+            NetworkDrivers.PluginType,
+            info.Plugins?.Network?.Where(static name =>
+                name != NetworkObjects.Overlay && !name.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal)
+            )
+        );
         Add("Authorization", info.Plugins?.Authorization);
         Add("Log", info.Plugins?.Log);
         return new NodeDescription
@@ -50,21 +58,24 @@ internal static class EngineDescriptions
             Engine = engine,
         };
 
-        void Add(string type, IEnumerable<string>? names) => engine.Plugins.AddRange(
-            (names ?? []).Order(StringComparer.Ordinal).Select(name => new PluginDescription { Type = type, Name = name }));
+        void Add(string type, IEnumerable<string>? names) =>
+            engine.Plugins.AddRange(
+                (names ?? []).Order(StringComparer.Ordinal).Select(name => new PluginDescription { Type = type, Name = name })
+            );
     }
 
     // The engine's option node-generic-resources defines named resources, or a number of equal resources.
-    private static GenericResource? Of(global::Docker.DotNet.Models.GenericResource resource) => resource switch
-    {
-        { NamedResourceSpec: { } named } => new GenericResource
+    private static GenericResource? Of(global::Docker.DotNet.Models.GenericResource resource) =>
+        resource switch
         {
-            NamedResourceSpec = new Api.NamedGenericResource { Kind = named.Kind ?? "", Value = named.Value ?? "" },
-        },
-        { DiscreteResourceSpec: { } counted } => new GenericResource
-        {
-            DiscreteResourceSpec = new Api.DiscreteGenericResource { Kind = counted.Kind ?? "", Value = counted.Value ?? 0 },
-        },
-        _ => null,
-    };
+            { NamedResourceSpec: { } named } => new GenericResource
+            {
+                NamedResourceSpec = new Api.NamedGenericResource { Kind = named.Kind ?? "", Value = named.Value ?? "" },
+            },
+            { DiscreteResourceSpec: { } counted } => new GenericResource
+            {
+                DiscreteResourceSpec = new Api.DiscreteGenericResource { Kind = counted.Kind ?? "", Value = counted.Value ?? 0 },
+            },
+            _ => null,
+        };
 }

@@ -14,8 +14,12 @@ namespace Swarm.Runtime.Docker.Engine;
 /// watches, because events may be missing. Thread-safe.
 /// </summary>
 internal sealed class EngineEvents(
-    EngineAccess access, DockerExecutorOptions options, TimeProvider time, ILogger logger, Func<CancellationToken, Task> connected)
-    : IAsyncDisposable
+    EngineAccess access,
+    DockerExecutorOptions options,
+    TimeProvider time,
+    ILogger logger,
+    Func<CancellationToken, Task> connected
+) : IAsyncDisposable
 {
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
@@ -77,9 +81,10 @@ internal sealed class EngineEvents(
             {
                 return;
             }
-            catch (Exception e) when (
-                e is SwarmException or DockerApiException or OperationCanceledException or TaskControllerException || EngineAccess.IsUnreachable(
-                    e))
+            catch (Exception e)
+                when (e is SwarmException or DockerApiException or OperationCanceledException or TaskControllerException
+                    || EngineAccess.IsUnreachable(e)
+                )
             {
                 if (!lost)
                 {
@@ -103,7 +108,10 @@ internal sealed class EngineEvents(
     private async Task FollowOnceAsync(bool lost, CancellationToken stop)
     {
         EngineSession session = await access.ConnectAsync(stop);
-        var desired = new ContainerEventsParameters { Filters = EngineAccess.Filters(("type", ["container"]), ("label", [ContainerLabels.Owner])) };
+        var desired = new ContainerEventsParameters
+        {
+            Filters = EngineAccess.Filters(("type", ["container"]), ("label", [ContainerLabels.Owner])),
+        };
 #pragma warning disable CS0618 // The other overload does not report when the stream is open. So earlier events could be missed.
         await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618
@@ -205,7 +213,10 @@ internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = 
         using JsonDocument message = JsonDocument.Parse(line);
         JsonElement actor = Find(message.RootElement, "Actor");
         return new EngineEvent(
-            Text(actor, "ID"), Text(message.RootElement, "Action") == "start", Text(Find(actor, "Attributes"), ContainerLabels.TaskId));
+            Text(actor, "ID"),
+            Text(message.RootElement, "Action") == "start",
+            Text(Find(actor, "Attributes"), ContainerLabels.TaskId)
+        );
     }
 
     private static JsonElement Find(JsonElement parent, string name) =>
@@ -220,7 +231,8 @@ internal sealed class ContainerWatch(string containerId, Action<ContainerWatch> 
 {
     // One pending signal is enough, because its receiver reads the latest state of the container.
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(
-        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
 
     public string ContainerId => containerId;
 

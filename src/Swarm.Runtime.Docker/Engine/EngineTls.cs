@@ -104,6 +104,6 @@ internal sealed class EngineTls : IAuthProvider
         return SslStreamCertificateContext.Create(own, chain, offline: true);
     }
 
-    private static SwarmException Unusable(string directory, string why, Exception? cause = null) => new(
-        SwarmErrorCode.FailedPrecondition, $"cannot use the certificates for the Docker Engine in {directory}: {why}", cause);
+    private static SwarmException Unusable(string directory, string why, Exception? cause = null) =>
+        new(SwarmErrorCode.FailedPrecondition, $"cannot use the certificates for the Docker Engine in {directory}: {why}", cause);
 }

@@ -27,8 +27,9 @@ internal static class EngineTransport
     public static DockerClient Build(EngineAddress address, EngineApiVersion? version)
     {
         // The files are read for each new client, because certificates can be renewed.
-        SslClientAuthenticationOptions? tls =
-            address.Certificates is { } directory ? EngineTls.Options(directory, address.IsCertificatesGiven) : null;
+        SslClientAuthenticationOptions? tls = address.Certificates is { } directory
+            ? EngineTls.Options(directory, address.IsCertificatesGiven)
+            : null;
         var transport = new NativeHttpTransportOptions { ConfigureHandler = handler => Configure(handler, address.SocketPath, tls) };
         DockerClientBuilder builder = new DockerClientBuilder().WithEndpoint(address.Http).WithTimeout(Timeout.InfiniteTimeSpan);
         builder = tls is null ? builder : builder.WithAuthProvider(EngineTls.Instance);
@@ -55,9 +56,11 @@ internal static class EngineTransport
         Socket socket = socketPath is null ? TcpSocket() : new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            await (socketPath is null
-                ? socket.ConnectAsync(endpoint, cancellationToken)
-                : socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), cancellationToken));
+            await (
+                socketPath is null
+                    ? socket.ConnectAsync(endpoint, cancellationToken)
+                    : socket.ConnectAsync(new UnixDomainSocketEndPoint(socketPath), cancellationToken)
+            );
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch
@@ -92,13 +95,18 @@ internal sealed class LogDetailsHandlerFactory : IDockerHandlerFactory<NativeHtt
         AddDetails(DockerHandlerFactory.Instance.CreateHandler(clientOptions, logger));
 
     public ResolvedTransport CreateHandler(
-        NativeHttpTransportOptions transportOptions, ResolvedClientOptions clientOptions, ILogger logger) =>
-        AddDetails(DockerHandlerFactory.Instance.CreateHandler(transportOptions, clientOptions, logger));
+        NativeHttpTransportOptions transportOptions,
+        ResolvedClientOptions clientOptions,
+        ILogger logger
+    ) => AddDetails(DockerHandlerFactory.Instance.CreateHandler(transportOptions, clientOptions, logger));
 
     public Task<WriteClosableStream> HijackStreamAsync(HttpContent content) => DockerHandlerFactory.Instance.HijackStreamAsync(content);
 
     private static ResolvedTransport AddDetails(ResolvedTransport transport) =>
-        transport with { Handler = new LogDetailsHandler { InnerHandler = transport.Handler } };
+        transport with
+        {
+            Handler = new LogDetailsHandler { InnerHandler = transport.Handler },
+        };
 
     private sealed class LogDetailsHandler : DelegatingHandler
     {

@@ -11,8 +11,14 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Exec;
 
 /// <summary>A program that was started in the running container of a task.</summary>
-internal sealed class DockerExec(DockerServices services, string containerId, string execId, ExecStart start, ExecMarker marker, ExecConnection connection)
-    : ITaskExec
+internal sealed class DockerExec(
+    DockerServices services,
+    string containerId,
+    string execId,
+    ExecStart start,
+    ExecMarker marker,
+    ExecConnection connection
+) : ITaskExec
 {
     private const int BufferBytes = 32 * 1024;
     private const int MaxResizes = 20;
@@ -32,7 +38,11 @@ internal sealed class DockerExec(DockerServices services, string containerId, st
     /// <exception cref="DockerApiException">The engine rejected the program.</exception>
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<DockerExec> StartAsync(
-        DockerServices services, string containerId, ExecStart start, CancellationToken cancellationToken)
+        DockerServices services,
+        string containerId,
+        ExecStart start,
+        CancellationToken cancellationToken
+    )
     {
         var marker = new ExecMarker();
         var parameters = new ContainerExecCreateParameters
@@ -96,7 +106,10 @@ internal sealed class DockerExec(DockerServices services, string containerId, st
         {
             try
             {
-                await services.Access.CallAsync((client, token) => client.Exec.ResizeExecTtyAsync(execId, parameters, token), cancellationToken);
+                await services.Access.CallAsync(
+                    (client, token) => client.Exec.ResizeExecTtyAsync(execId, parameters, token),
+                    cancellationToken
+                );
                 return;
             }
             catch (Exception e) when (e is DockerApiException or SwarmException)
@@ -152,9 +165,17 @@ internal sealed class DockerExec(DockerServices services, string containerId, st
     }
 
     private static async Task<string> CreateAsync(
-        DockerServices services, string containerId, ContainerExecCreateParameters parameters, CancellationToken cancellationToken) =>
-        (await services.Access.CallAsync<ContainerExecCreateResponse>(
-            (client, token) => client.Exec.CreateContainerExecAsync(containerId, parameters, token), cancellationToken)).ID;
+        DockerServices services,
+        string containerId,
+        ContainerExecCreateParameters parameters,
+        CancellationToken cancellationToken
+    ) =>
+        (
+            await services.Access.CallAsync<ContainerExecCreateResponse>(
+                (client, token) => client.Exec.CreateContainerExecAsync(containerId, parameters, token),
+                cancellationToken
+            )
+        ).ID;
 
     // Returns null if the container has ended, and the program with it.
     private async Task<ContainerExecInspectResponse?> InspectAsync(CancellationToken cancellationToken)
@@ -162,7 +183,9 @@ internal sealed class DockerExec(DockerServices services, string containerId, st
         try
         {
             return await services.Access.CallAsync<ContainerExecInspectResponse>(
-                (client, token) => client.Exec.InspectContainerExecAsync(execId, token), cancellationToken);
+                (client, token) => client.Exec.InspectContainerExecAsync(execId, token),
+                cancellationToken
+            );
         }
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
         {
@@ -207,7 +230,12 @@ internal sealed class DockerExec(DockerServices services, string containerId, st
     // Runs as the same user as the program, because other users may not read its environment.
     private async Task SignalAsync(string signal)
     {
-        var parameters = new ContainerExecCreateParameters { AttachStdout = true, Cmd = marker.GetKillCommand(signal), User = start.User };
+        var parameters = new ContainerExecCreateParameters
+        {
+            AttachStdout = true,
+            Cmd = marker.GetKillCommand(signal),
+            User = start.User,
+        };
         string killId = await CreateAsync(services, containerId, parameters, CancellationToken.None);
         await using ExecConnection killer = await ExecConnection.OpenAsync(services.Access, killId, null, CancellationToken.None);
         using var limit = new CancellationTokenSource(services.Options.CallTimeout, services.Time);

@@ -14,8 +14,13 @@ namespace Swarm.Runtime.Docker.Exec;
 /// The connection to a program that the engine started in a container. The client library has such connections, too, but they cannot end
 /// only their input, and a waiting read blocks all writes.
 /// </summary>
-internal sealed class ExecConnection(HttpMessageInvoker http, HttpResponseMessage response, Stream connection, Stream stream, bool hasTerminal)
-    : IAsyncDisposable
+internal sealed class ExecConnection(
+    HttpMessageInvoker http,
+    HttpResponseMessage response,
+    Stream connection,
+    Stream stream,
+    bool hasTerminal
+) : IAsyncDisposable
 {
     /// <summary>The output of the program.</summary>
     public MultiplexedStream Output { get; } = new(stream, multiplexed: !hasTerminal);
@@ -28,16 +33,22 @@ internal sealed class ExecConnection(HttpMessageInvoker http, HttpResponseMessag
     /// <exception cref="DockerApiException">The engine rejected the start.</exception>
     /// <exception cref="Core.SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<ExecConnection> OpenAsync(
-        EngineAccess access, string execId, TerminalSize? terminal, CancellationToken cancellationToken)
+        EngineAccess access,
+        string execId,
+        TerminalSize? terminal,
+        CancellationToken cancellationToken
+    )
     {
         EngineSession session = await access.ConnectAsync(cancellationToken);
         Stream? connection = null;
-        var http = new HttpMessageInvoker(new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            ConnectCallback = async (_, stop) => connection = await access.OpenConnectionAsync(stop),
-        });
+        var http = new HttpMessageInvoker(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                UseCookies = false,
+                ConnectCallback = async (_, stop) => connection = await access.OpenConnectionAsync(stop),
+            }
+        );
         try
         {
             // Engines before API 1.42 ignore the size. They receive it after the start.
@@ -45,7 +56,8 @@ internal sealed class ExecConnection(HttpMessageInvoker http, HttpResponseMessag
                 ? """{"Detach":false,"Tty":false}"""
                 : string.Create(
                     CultureInfo.InvariantCulture,
-                    $$"""{"Detach":false,"Tty":true,"ConsoleSize":[{{terminal.Rows}},{{terminal.Columns}}]}""");
+                    $$"""{"Detach":false,"Tty":true,"ConsoleSize":[{{terminal.Rows}},{{terminal.Columns}}]}"""
+                );
             using var request = new HttpRequestMessage(HttpMethod.Post, access.GetPlainUri($"v{session.Version}/exec/{execId}/start"))
             {
                 Version = HttpVersion.Version11,

@@ -36,7 +36,8 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
     {
         PipeReader reader = PipeReader.Create(archive);
         ReadOnlySequence<byte> start = (await reader.ReadAtLeastAsync(MagicPosition + Magic.Length, cancellationToken)).Buffer;
-        bool isCompressed = start.Length < MagicPosition + Magic.Length
+        bool isCompressed =
+            start.Length < MagicPosition + Magic.Length
             || !start.Slice(MagicPosition, Magic.Length).ToArray().AsSpan().SequenceEqual(Magic);
         reader.AdvanceTo(start.Start);
         await using Stream content = reader.AsStream();
@@ -137,8 +138,11 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         return settings;
     }
 
-    private Task WriteFileAsync(string name, Stream data, CancellationToken cancellationToken) => _writer.WriteEntryAsync(
-        new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = data.CanSeek ? data : new SizedStream(data) }, cancellationToken);
+    private Task WriteFileAsync(string name, Stream data, CancellationToken cancellationToken) =>
+        _writer.WriteEntryAsync(
+            new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = data.CanSeek ? data : new SizedStream(data) },
+            cancellationToken
+        );
 
     private static JsonNode? Parse(Dictionary<string, byte[]> settings, string name) =>
         settings.TryGetValue(name, out byte[]? text) ? JsonNode.Parse(text) : null;
@@ -180,9 +184,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
             set => throw new NotSupportedException(OnlyForward);
         }
 
-        public override void Flush()
-        {
-        }
+        public override void Flush() { }
 
         public override int Read(byte[] buffer, int offset, int count)
         {

@@ -14,8 +14,13 @@ internal static class DockerMeter
 
     private static readonly Meter Meter = new(SwarmTelemetry.Docker);
 
-    private static readonly Histogram<double> PullDuration =
-        Meter.CreateHistogram("swarm.docker.pull.duration", "s", "Time that the Docker Engine needed to pull an image", null, Durations);
+    private static readonly Histogram<double> PullDuration = Meter.CreateHistogram(
+        "swarm.docker.pull.duration",
+        "s",
+        "Time that the Docker Engine needed to pull an image",
+        null,
+        Durations
+    );
 
     /// <summary>Records a pull.</summary>
     /// <param name="duration">Its duration.</param>

@@ -17,10 +17,15 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
     private const string NoName = "<none>:<none>";
 
     public async Task<IReadOnlyList<NodeImage>> ListAsync(
-        string? name = null, bool withLayers = false, CancellationToken cancellationToken = default)
+        string? name = null,
+        bool withLayers = false,
+        CancellationToken cancellationToken = default
+    )
     {
         IList<ImagesListResponse> images = await CallAsync(
-            static (client, token) => client.Images.ListImagesAsync(new ImagesListParameters(), token), cancellationToken);
+            static (client, token) => client.Images.ListImagesAsync(new ImagesListParameters(), token),
+            cancellationToken
+        );
         NodeImage[] selected = [.. images.Select(Convert).Where(i => string.IsNullOrEmpty(name) || i.Names.Any(n => Matches(n, name)))];
         if (withLayers)
         {
@@ -40,7 +45,9 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         var messages = new LoadMessages();
         try
         {
-            await (needsAllLayers ? LoadCompleteAsync(archive, messages, cancellationToken) : LoadAsync(archive, messages, cancellationToken));
+            await (
+                needsAllLayers ? LoadCompleteAsync(archive, messages, cancellationToken) : LoadAsync(archive, messages, cancellationToken)
+            );
         }
         catch (DockerApiException e) when (!EngineAccess.IsUnreachable(e))
         {
@@ -72,7 +79,8 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
                     return [];
                 }
             },
-            cancellationToken);
+            cancellationToken
+        );
         string[] names = [.. removed.Select(static r => r.TryGetValue("Untagged", out string? untagged) ? untagged : "").Where(IsTagged)];
         return names.Length > 0 ? [new NodeImage { Names = { names } }]
             : removed.FirstOrDefault(static r => r.ContainsKey("Deleted")) is { } deleted ? [new NodeImage { Id = deleted["Deleted"] }]
@@ -134,10 +142,15 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
     private async Task<Stream> SaveAsync(IReadOnlyCollection<string> layers, CancellationToken cancellationToken)
     {
         IReadOnlyList<NodeImage> images = await ListAsync(withLayers: true, cancellationToken: cancellationToken);
-        NodeImage image = images.Where(i => i.Layers.Intersect(layers).Any())
-            .OrderByDescending(i => i.Layers.Intersect(layers).Count()).ThenBy(static i => i.Size).FirstOrDefault()
+        NodeImage image = images
+            .Where(i => i.Layers.Intersect(layers).Any())
+            .OrderByDescending(i => i.Layers.Intersect(layers).Count())
+            .ThenBy(static i => i.Size)
+            .FirstOrDefault()
             ?? throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"the Docker Engine does not have the layer {layers.First()}. Send the complete archive");
+                SwarmErrorCode.FailedPrecondition,
+                $"the Docker Engine does not have the layer {layers.First()}. Send the complete archive"
+            );
         EngineSession session = await access.ConnectAsync(cancellationToken);
         return await session.Client.Images.SaveImageAsync(image.Id, cancellationToken);
     }
@@ -147,7 +160,9 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         try
         {
             ImageInspectResponse image = await access.CallAsync<ImageInspectResponse>(
-                (client, token) => client.Images.InspectImageAsync(id, token), cancellationToken);
+                (client, token) => client.Images.InspectImageAsync(id, token),
+                cancellationToken
+            );
             return image.RootFS?.Layers ?? [];
         }
         catch (DockerApiException)
@@ -158,26 +173,35 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
     }
 
     // A name without a tag selects all tags.
-    private static bool Matches(string name, string selected) => name.StartsWith(selected, StringComparison.Ordinal)
-        && (name.Length == selected.Length
-            || (name[selected.Length] == ':' && !name.AsSpan(selected.Length).Contains('/')
-                && !selected.AsSpan(selected.LastIndexOf('/') + 1).Contains(':')));
+    private static bool Matches(string name, string selected) =>
+        name.StartsWith(selected, StringComparison.Ordinal)
+        && (
+            name.Length == selected.Length
+            || (
+                name[selected.Length] == ':'
+                && !name.AsSpan(selected.Length).Contains('/')
+                && !selected.AsSpan(selected.LastIndexOf('/') + 1).Contains(':')
+            )
+        );
 
     // An image that was pulled also has a name with a digest.
     private static bool IsTagged(string name) => name.Length > 0 && !name.Contains('@', StringComparison.Ordinal);
 
-    private static NodeImage Convert(ImagesListResponse image) => new()
-    {
-        Id = image.ID,
-        Names = { (image.RepoTags ?? []).Where(static n => n != NoName) },
-        Size = image.Size,
-        CreatedAt = Timestamp.FromDateTime(image.Created.ToUniversalTime()),
-    };
+    private static NodeImage Convert(ImagesListResponse image) =>
+        new()
+        {
+            Id = image.ID,
+            Names = { (image.RepoTags ?? []).Where(static n => n != NoName) },
+            Size = image.Size,
+            CreatedAt = Timestamp.FromDateTime(image.Created.ToUniversalTime()),
+        };
 
-    private static SwarmException Reject(DockerApiException e) => new(
-        e.StatusCode == HttpStatusCode.Conflict ? SwarmErrorCode.FailedPrecondition : SwarmErrorCode.InvalidArgument,
-        $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}",
-        e);
+    private static SwarmException Reject(DockerApiException e) =>
+        new(
+            e.StatusCode == HttpStatusCode.Conflict ? SwarmErrorCode.FailedPrecondition : SwarmErrorCode.InvalidArgument,
+            $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}",
+            e
+        );
 
     private async Task<T> CallAsync<T>(Func<DockerClient, CancellationToken, Task<T>> call, CancellationToken cancellationToken)
     {
@@ -205,7 +229,9 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
         public void Report(JSONMessage value)
         {
             Error ??= value.Error?.Message;
-            foreach (string line in (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+            foreach (
+                string line in (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            )
             {
                 if (line.StartsWith(Named, StringComparison.Ordinal))
                 {

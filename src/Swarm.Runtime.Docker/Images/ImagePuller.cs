@@ -47,14 +47,15 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         _stop.Dispose();
     }
 
-    private static AuthConfig ToAuthConfig(RegistryCredentials credentials) => new()
-    {
-        Username = credentials.Username,
-        Password = credentials.Password,
-        IdentityToken = credentials.IdentityToken,
-        RegistryToken = credentials.RegistryToken,
-        ServerAddress = credentials.ServerAddress,
-    };
+    private static AuthConfig ToAuthConfig(RegistryCredentials credentials) =>
+        new()
+        {
+            Username = credentials.Username,
+            Password = credentials.Password,
+            IdentityToken = credentials.IdentityToken,
+            RegistryToken = credentials.RegistryToken,
+            ServerAddress = credentials.ServerAddress,
+        };
 
     private async Task PullSharedAsync(ImageReference image, string? registryAuth, AuthConfig? credentials)
     {
@@ -91,7 +92,11 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
 
         long started = time.GetTimestamp();
         string? error = await TryPullAsync(
-            image, credentials, local ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal, stop);
+            image,
+            credentials,
+            local ? options.PullStallTimeout : options.PullStallTimeout * StallsWithoutLocal,
+            stop
+        );
         DockerMeter.RecordPull(time.GetElapsedTime(started), succeeded: error is null);
         if (error is null)
         {

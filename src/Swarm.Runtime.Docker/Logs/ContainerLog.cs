@@ -15,8 +15,13 @@ internal static class ContainerLog
 
     /// <summary>Reads the lines after <paramref name="after"/> until the engine ends the stream.</summary>
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
-        EngineAccess access, string containerId, LogSubscriptionOptions options, DateTimeOffset? after, int maxLineBytes,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        EngineAccess access,
+        string containerId,
+        LogSubscriptionOptions options,
+        DateTimeOffset? after,
+        int maxLineBytes,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         EngineSession session = await access.ConnectAsync(cancellationToken);
         bool all = options.Streams.Count == 0;

@@ -11,7 +11,9 @@ namespace Swarm.Runtime.Docker.Attachments;
 /// <param name="task">The task.</param>
 /// <param name="containers">The ids of users' containers. They are known a moment after the task is running.</param>
 internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
-    : TaskControllerBase(task), IContainerStatusSource, ITaskStatusNotifier
+    : TaskControllerBase(task),
+        IContainerStatusSource,
+        ITaskStatusNotifier
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -21,8 +23,8 @@ internal sealed class AttachmentController(ClusterTask task, AttachedContainers 
         remove => containers.Changed -= value;
     }
 
-    public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) => Task.FromResult(
-        containers.Find(Definition.Id) is { } id ? new ContainerStatus { ContainerId = id } : null);
+    public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(containers.Find(Definition.Id) is { } id ? new ContainerStatus { ContainerId = id } : null);
 
     protected override Task OnPrepareAsync(CancellationToken stop) => Task.CompletedTask;
 

@@ -30,7 +30,11 @@ internal static class EngineNetworkPlanner
     /// <param name="inUse">The ids of networks that cannot be replaced, because containers use them.</param>
     /// <exception cref="TaskControllerException">Fatal: the engine has other networks with the same name, or lacks settings.</exception>
     public static EngineNetworkPlan Plan(
-        ContainerNetwork network, string nodeId, IReadOnlyCollection<NetworkResponse> existing, IReadOnlySet<string> inUse)
+        ContainerNetwork network,
+        string nodeId,
+        IReadOnlyCollection<NetworkResponse> existing,
+        IReadOnlySet<string> inUse
+    )
     {
         NetworkResponse found = Find(network, nodeId, existing);
         if (found is not null && (found.Name == network.Name || !NeedsName(network)))
@@ -53,8 +57,12 @@ internal static class EngineNetworkPlanner
 
             // The node has another id in each cluster, but its driver always has the same name. Users have networks with the drivers of the
             // engine, too.
-            bool isOfNode = other is not null && (IsOwn(other, nodeId)
-                || (other.Driver == network.Driver && (network.Definition is null || LabelOf(other, ContainerLabels.Owner) is not null)));
+            bool isOfNode =
+                other is not null
+                && (
+                    IsOwn(other, nodeId)
+                    || (other.Driver == network.Driver && (network.Definition is null || LabelOf(other, ContainerLabels.Owner) is not null))
+                );
             if (other is null || (isOfNode && !inUse.Contains(other.ID)))
             {
                 NetworksCreateParameters create = CreateParameters(network, name, nodeId, HashOf(network));
@@ -75,7 +83,8 @@ internal static class EngineNetworkPlanner
         }
 
         throw new TaskControllerException(
-            $"the Docker Engine already has other networks named {network.Name} and {second}. Remove one of them with 'docker network rm'.");
+            $"the Docker Engine already has other networks named {network.Name} and {second}. Remove one of them with 'docker network rm'."
+        );
     }
 
     /// <summary>
@@ -85,8 +94,10 @@ internal static class EngineNetworkPlanner
     public static NetworkResponse Find(ContainerNetwork network, string nodeId, IReadOnlyCollection<NetworkResponse> existing)
     {
         string settings = HashOf(network);
-        return existing.Where(e => IsOwn(e, nodeId) && LabelOf(e, IdLabel) == network.Id && LabelOf(e, SettingsLabel) == settings)
-            .OrderByDescending(e => (e.Name == network.Name) == NeedsName(network)).FirstOrDefault();
+        return existing
+            .Where(e => IsOwn(e, nodeId) && LabelOf(e, IdLabel) == network.Id && LabelOf(e, SettingsLabel) == settings)
+            .OrderByDescending(e => (e.Name == network.Name) == NeedsName(network))
+            .FirstOrDefault();
     }
 
     /// <summary>Gets whether a node created a network under its current id.</summary>
@@ -124,46 +135,55 @@ internal static class EngineNetworkPlanner
     private static string? LabelOf(NetworkResponse network, string label) =>
         network.Labels is { } labels && labels.TryGetValue(label, out string value) ? value : null;
 
-    private static NetworksCreateParameters CreateParameters(ContainerNetwork network, string name, string nodeId, string settings) => new()
-    {
-        Name = name,
-        Driver = network.Driver,
-        EnableIPv4 = network.Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetwork) ? null : false,
-        EnableIPv6 = network.Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6),
-        Internal = network.IsInternal,
-        Options = network.Options.ToDictionary(StringComparer.Ordinal),
-        IPAM = new IPAM
+    private static NetworksCreateParameters CreateParameters(ContainerNetwork network, string name, string nodeId, string settings) =>
+        new()
         {
-            Driver = network.AddressDriver,
+            Name = name,
+            Driver = network.Driver,
+            EnableIPv4 = network.Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetwork) ? null : false,
+            EnableIPv6 = network.Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6),
+            Internal = network.IsInternal,
+            Options = network.Options.ToDictionary(StringComparer.Ordinal),
+            IPAM = new IPAM
+            {
+                Driver = network.AddressDriver,
 
-            // The engine's own address driver rejects unknown options.
-            Options = network.AddressDriver == NetworkObjects.DefaultAddressDriver
-                ? null : network.Options.ToDictionary(StringComparer.Ordinal),
-            Config =
-            [
-                .. network.Subnets.Select(subnet => new IPAMConfig
-                {
-                    Subnet = subnet.ToString(),
-                    Gateway = network.Gateways.FirstOrDefault(subnet.Contains)?.ToString() ?? "",
-                }),
-            ],
-        },
-        Labels = new SortedDictionary<string, string>(StringComparer.Ordinal)
-        {
-            [ContainerLabels.Owner] = nodeId, [IdLabel] = network.Id, [SettingsLabel] = settings,
-        },
-    };
+                // The engine's own address driver rejects unknown options.
+                Options =
+                    network.AddressDriver == NetworkObjects.DefaultAddressDriver
+                        ? null
+                        : network.Options.ToDictionary(StringComparer.Ordinal),
+                Config =
+                [
+                    .. network.Subnets.Select(subnet => new IPAMConfig
+                    {
+                        Subnet = subnet.ToString(),
+                        Gateway = network.Gateways.FirstOrDefault(subnet.Contains)?.ToString() ?? "",
+                    }),
+                ],
+            },
+            Labels = new SortedDictionary<string, string>(StringComparer.Ordinal)
+            {
+                [ContainerLabels.Owner] = nodeId,
+                [IdLabel] = network.Id,
+                [SettingsLabel] = settings,
+            },
+        };
 
     private static string HashOf(ContainerNetwork network)
     {
         string text = string.Join(
             '\n',
             (string[])
-            [
-                network.Driver, network.AddressDriver, network.IsInternal ? "internal" : "", string.Join(' ', network.Subnets),
-                string.Join(' ', network.Gateways),
-                .. network.Options.OrderBy(static o => o.Key, StringComparer.Ordinal).Select(static o => $"{o.Key}={o.Value}"),
-            ]);
+                [
+                    network.Driver,
+                    network.AddressDriver,
+                    network.IsInternal ? "internal" : "",
+                    string.Join(' ', network.Subnets),
+                    string.Join(' ', network.Gateways),
+                    .. network.Options.OrderBy(static o => o.Key, StringComparer.Ordinal).Select(static o => $"{o.Key}={o.Value}"),
+                ]
+        );
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 8));
     }
 }

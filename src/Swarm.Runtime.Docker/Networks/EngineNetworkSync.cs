@@ -149,7 +149,10 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
     }
 
     private async Task RepairAsync(
-        IAttachableNetworks source, List<(string Endpoint, NetworkResponse Network, string Container)> broken, CancellationToken cancellationToken)
+        IAttachableNetworks source,
+        List<(string Endpoint, NetworkResponse Network, string Container)> broken,
+        CancellationToken cancellationToken
+    )
     {
         if (broken.Count == 0)
         {
@@ -201,7 +204,10 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
                 bool isRequested = await WaitAsync(delay, stop);
                 if (_source is { } source && nodeId() is { } node && !await UpdateAsync(source, node, stop))
                 {
-                    next = isRequested ? JoinDelay : delay * 2 < Interval ? delay * 2 : Interval;
+                    next =
+                        isRequested ? JoinDelay
+                        : delay * 2 < Interval ? delay * 2
+                        : Interval;
                 }
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)

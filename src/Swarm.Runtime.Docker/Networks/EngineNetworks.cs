@@ -39,7 +39,10 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     /// <exception cref="TaskControllerException">Fatal: this engine cannot join networks of the cluster. The message contains the reason.
     /// </exception>
     public async Task<EngineNetworkLease> AcquireAsync(
-        IReadOnlyList<ContainerNetwork> networks, string nodeId, CancellationToken cancellationToken)
+        IReadOnlyList<ContainerNetwork> networks,
+        string nodeId,
+        CancellationToken cancellationToken
+    )
     {
         var lease = new EngineNetworkLease(this);
         if (networks.Count == 0)
@@ -95,11 +98,20 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
 
     /// <summary>Lets users' containers continue that are not running or not connected only because the node was not ready.</summary>
     public async Task ContinueUsersAsync(
-        string nodeId, string driver, IReadOnlyDictionary<string, string> attachable, CancellationToken cancellationToken)
+        string nodeId,
+        string driver,
+        IReadOnlyDictionary<string, string> attachable,
+        CancellationToken cancellationToken
+    )
     {
         // The engine can have a network twice, and users' containers can be in both.
-        string[] names = [.. (await ListAsync(cancellationToken)).Where(n => EngineNetworkPlanner.IsAttachable(n, nodeId, attachable))
-            .Select(static n => n.Name).Distinct(StringComparer.Ordinal)];
+        string[] names =
+        [
+            .. (await ListAsync(cancellationToken))
+                .Where(n => EngineNetworkPlanner.IsAttachable(n, nodeId, attachable))
+                .Select(static n => n.Name)
+                .Distinct(StringComparer.Ordinal),
+        ];
         foreach (string name in names)
         {
             await _users.ReconnectAsync(name, cancellationToken);
@@ -119,14 +131,21 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The remaining networks of this node.</returns>
     public async Task<IReadOnlyList<NetworkResponse>> RemoveUnusedAsync(
-        string nodeId, string driver, IReadOnlyDictionary<string, string> attachable, CancellationToken cancellationToken)
+        string nodeId,
+        string driver,
+        IReadOnlyDictionary<string, string> attachable,
+        CancellationToken cancellationToken
+    )
     {
         await _changes.WaitAsync(cancellationToken);
         try
         {
             List<NetworkResponse> remaining = [];
-            foreach (NetworkResponse network in (await ListAsync(cancellationToken)).Where(
-                n => EngineNetworkPlanner.IsOwn(n, nodeId) || (n.Driver == driver && driver.Length > 0)))
+            foreach (
+                NetworkResponse network in (await ListAsync(cancellationToken)).Where(n =>
+                    EngineNetworkPlanner.IsOwn(n, nodeId) || (n.Driver == driver && driver.Length > 0)
+                )
+            )
             {
                 // Users cannot join a network that the cluster no longer has, for example because the node has left the cluster.
                 if (!EngineNetworkPlanner.IsAttachable(network, nodeId, attachable) && network.Driver == driver)
@@ -151,12 +170,21 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     /// <summary>Gets the ids of all endpoints in a network, with the ids of their containers.</summary>
     /// <returns>The ids. The id of the container is empty until it has joined the network.</returns>
     public async Task<IReadOnlyList<(string Endpoint, string Container)>> GetEndpointsAsync(
-        string networkId, CancellationToken cancellationToken)
+        string networkId,
+        CancellationToken cancellationToken
+    )
     {
         NetworkResponse network = await access.CallIfExistsAsync<NetworkResponse>(
-            (client, token) => client.Networks.InspectNetworkAsync(networkId, token), cancellationToken);
+            (client, token) => client.Networks.InspectNetworkAsync(networkId, token),
+            cancellationToken
+        );
         return network?.Containers is { } containers
-            ? [.. containers.Select(static c => (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key))]
+            ?
+            [
+                .. containers.Select(static c =>
+                    (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key)
+                ),
+            ]
             : [];
     }
 
@@ -176,11 +204,20 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    public async Task<List<NetworkResponse>> ListAsync(CancellationToken cancellationToken) => [.. await access.CallAsync<IList<NetworkResponse>>(
-        static (client, token) => client.Networks.ListNetworksAsync(null, token), cancellationToken)];
+    public async Task<List<NetworkResponse>> ListAsync(CancellationToken cancellationToken) =>
+        [
+            .. await access.CallAsync<IList<NetworkResponse>>(
+                static (client, token) => client.Networks.ListNetworksAsync(null, token),
+                cancellationToken
+            ),
+        ];
 
     private async Task<string> EnsureOrReportAsync(
-        ContainerNetwork network, string nodeId, List<NetworkResponse> existing, CancellationToken cancellationToken)
+        ContainerNetwork network,
+        string nodeId,
+        List<NetworkResponse> existing,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -205,7 +242,11 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     private async Task<string> EnsureAsync(
-        ContainerNetwork network, string nodeId, List<NetworkResponse> existing, CancellationToken cancellationToken)
+        ContainerNetwork network,
+        string nodeId,
+        List<NetworkResponse> existing,
+        CancellationToken cancellationToken
+    )
     {
         HashSet<string> inUse = new(StringComparer.Ordinal);
         if (network.Definition is null && EngineNetworkPlanner.Find(network, nodeId, existing) is null)
@@ -264,20 +305,35 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     private async Task<NetworkResponse> CreateAsync(
-        ContainerNetwork network, NetworksCreateParameters create, CancellationToken cancellationToken)
+        ContainerNetwork network,
+        NetworksCreateParameters create,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
             NetworksCreateResponse created = await access.CallAsync<NetworksCreateResponse>(
-                (client, token) => client.Networks.CreateNetworkAsync(create, token), cancellationToken);
-            return new NetworkResponse { ID = created.ID, Name = create.Name, Labels = create.Labels };
+                (client, token) => client.Networks.CreateNetworkAsync(create, token),
+                cancellationToken
+            );
+            return new NetworkResponse
+            {
+                ID = created.ID,
+                Name = create.Name,
+                Labels = create.Labels,
+            };
         }
         catch (DockerApiException e)
         {
             string reason = EngineAccess.GetMessage(e);
-            string help = reason.Contains(network.Driver, StringComparison.Ordinal) && reason.Contains("plugin", StringComparison.Ordinal)
-                ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)." : "";
-            throw new TaskControllerException($"the Docker Engine cannot create the network {network.Name}: {reason.TrimEnd('.')}{help}", e);
+            string help =
+                reason.Contains(network.Driver, StringComparison.Ordinal) && reason.Contains("plugin", StringComparison.Ordinal)
+                    ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)."
+                    : "";
+            throw new TaskControllerException(
+                $"the Docker Engine cannot create the network {network.Name}: {reason.TrimEnd('.')}{help}",
+                e
+            );
         }
     }
 
@@ -292,16 +348,20 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         if (!IsOnThisMachine(access.Endpoint))
         {
             throw new TaskControllerException(
-                $"the container cannot join the network {network.Name}, because the Docker Engine at {access.Endpoint} runs on another machine. Use an engine on the machine of this node.");
+                $"the container cannot join the network {network.Name}, because the Docker Engine at {access.Endpoint} runs on another machine. Use an engine on the machine of this node."
+            );
         }
 
         SystemInfoResponse info = await access.CallAsync<SystemInfoResponse>(
-            static (client, token) => client.System.GetSystemInfoAsync(token), cancellationToken);
+            static (client, token) => client.System.GetSystemInfoAsync(token),
+            cancellationToken
+        );
         if (info.Swarm?.LocalNodeState is { } state && SwarmStates.Contains(state, StringComparer.Ordinal))
         {
             throw new TaskControllerException(
                 $"the container cannot join the network {network.Name}, because the Docker Engine is itself in swarm mode. "
-                    + $"Run 'docker --host {access.Endpoint} swarm leave' on this node.");
+                    + $"Run 'docker --host {access.Endpoint} swarm leave' on this node."
+            );
         }
     }
 
@@ -364,7 +424,9 @@ internal sealed class NetworkProblems
     // A network that no task needs any longer is not a problem. Otherwise the next attempt adds it again.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
 
-    private readonly SortedDictionary<string, (ContainerNetwork Network, string Reason, DateTimeOffset Since)> _failed = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (ContainerNetwork Network, string Reason, DateTimeOffset Since)> _failed = new(
+        StringComparer.Ordinal
+    );
 
     /// <summary>The first problem in one line. Empty if there is none.</summary>
     public string Text => _failed.Values.Select(static f => f.Reason).FirstOrDefault("");

@@ -20,14 +20,27 @@ internal static class FormerContainers
     /// <param name="containers">The containers of the engine.</param>
     /// <param name="networks">The networks of the engine.</param>
     public static IReadOnlyList<FormerContainer> Find(
-        string driver, IReadOnlyCollection<string> current, IEnumerable<ContainerListResponse> containers, IEnumerable<NetworkResponse> networks)
+        string driver,
+        IReadOnlyCollection<string> current,
+        IEnumerable<ContainerListResponse> containers,
+        IEnumerable<NetworkResponse> networks
+    )
     {
-        FormerContainer[] all = [.. containers.Select(static c => new FormerContainer(
-            c.ID, LabelOf(c.Labels, ContainerLabels.Owner), LabelOf(c.Labels, ContainerLabels.TaskId)))];
+        FormerContainer[] all =
+        [
+            .. containers.Select(static c => new FormerContainer(
+                c.ID,
+                LabelOf(c.Labels, ContainerLabels.Owner),
+                LabelOf(c.Labels, ContainerLabels.TaskId)
+            )),
+        ];
         HashSet<string> former = new(
-            containers.Where(c => LabelOf(c.Labels, ContainerLabels.Driver) == driver).Select(static c => LabelOf(c.Labels, ContainerLabels.Owner))
+            containers
+                .Where(c => LabelOf(c.Labels, ContainerLabels.Driver) == driver)
+                .Select(static c => LabelOf(c.Labels, ContainerLabels.Owner))
                 .Concat(networks.Where(n => n.Driver == driver).Select(static n => LabelOf(n.Labels, ContainerLabels.Owner))),
-            StringComparer.Ordinal);
+            StringComparer.Ordinal
+        );
         former.ExceptWith(current);
         return [.. all.Where(c => c.NodeId.Length > 0 && c.TaskId.Length > 0 && former.Contains(c.NodeId))];
     }

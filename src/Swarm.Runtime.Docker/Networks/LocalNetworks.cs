@@ -19,11 +19,16 @@ internal static class LocalNetworks
         from attachment in task.Networks
         let network = attachment.Network
         where network?.Spec is not null && network.IsNodeLocal() && !IsPredefined(network)
-        select new ContainerNetwork(network.Id, network.Spec.Annotations?.Name ?? network.Id, network.GetDriver(), []) { Definition = network.Spec };
+        select new ContainerNetwork(network.Id, network.Spec.Annotations?.Name ?? network.Id, network.GetDriver(), [])
+        {
+            Definition = network.Spec,
+        };
 
     /// <summary>Gets whether each engine has a network.</summary>
     public static bool IsPredefined(Network network) =>
-        network.Spec.Annotations?.Labels is { } labels && labels.TryGetValue(NetworkObjects.PredefinedLabel, out string value) && value == "true";
+        network.Spec.Annotations?.Labels is { } labels
+        && labels.TryGetValue(NetworkObjects.PredefinedLabel, out string value)
+        && value == "true";
 
     /// <summary>Adds the settings of the user to the parameters for a new network.</summary>
     /// <param name="create">The parameters. They change.</param>
@@ -37,9 +42,11 @@ internal static class LocalNetworks
         if (spec.Network.Length > 0)
         {
             // An engine rejects labels together with a reference to the settings. So the settings are copied.
-            NetworkResponse source = existing.FirstOrDefault(n => n.ConfigOnly && n.Name == spec.Network) ?? throw new TaskControllerException(
-                $"the Docker Engine of this node has no settings named {spec.Network} for the network {create.Name}. "
-                    + $"Run 'docker network create --config-only {spec.Network}' with the settings of this node.");
+            NetworkResponse source = existing.FirstOrDefault(n => n.ConfigOnly && n.Name == spec.Network)
+                ?? throw new TaskControllerException(
+                    $"the Docker Engine of this node has no settings named {spec.Network} for the network {create.Name}. "
+                        + $"Run 'docker network create --config-only {spec.Network}' with the settings of this node."
+                );
             (create.EnableIPv6, create.Options, create.IPAM) = (source.EnableIPv6, source.Options, source.IPAM);
             return;
         }
@@ -53,7 +60,10 @@ internal static class LocalNetworks
             [
                 .. (spec.Ipam?.Configs ?? []).Select(static c => new IPAMConfig
                 {
-                    Subnet = c.Subnet, IPRange = c.Range, Gateway = c.Gateway, AuxAddress = c.Reserved.ToDictionary(StringComparer.Ordinal),
+                    Subnet = c.Subnet,
+                    IPRange = c.Range,
+                    Gateway = c.Gateway,
+                    AuxAddress = c.Reserved.ToDictionary(StringComparer.Ordinal),
                 }),
             ],
         };

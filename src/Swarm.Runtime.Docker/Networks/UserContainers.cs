@@ -27,10 +27,17 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     {
         // As in Docker, a container that does not run keeps its network. Otherwise, it would later start without one.
         string[] states = onlyOfUsers ? ["running", "paused"] : [];
-        foreach (ContainerListResponse container in (await ListAsync([network.Name], states, cancellationToken)).Where(c => !onlyOfUsers || IsOfUser(c)))
+        foreach (
+            ContainerListResponse container in (await ListAsync([network.Name], states, cancellationToken)).Where(c =>
+                !onlyOfUsers || IsOfUser(c)
+            )
+        )
         {
             // The next network with this name can have other addresses.
-            EndpointSettings endpoint = new() { Aliases = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name)?.Aliases };
+            EndpointSettings endpoint = new()
+            {
+                Aliases = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name)?.Aliases,
+            };
             await DisconnectAsync(network.ID, container.ID, cancellationToken);
             if (IsOfUser(container))
             {
@@ -45,8 +52,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     /// </summary>
     public async Task DisconnectStoppedAsync(NetworkResponse network, CancellationToken cancellationToken)
     {
-        if ((await ListAsync([network.Name], [], cancellationToken)).All(IsOfUser)
-            && (await ListAsync([network.Name], ["running", "paused"], cancellationToken)).Count == 0)
+        if (
+            (await ListAsync([network.Name], [], cancellationToken)).All(IsOfUser)
+            && (await ListAsync([network.Name], ["running", "paused"], cancellationToken)).Count == 0
+        )
         {
             await DisconnectAsync(network, onlyOfUsers: false, cancellationToken);
         }
@@ -69,7 +78,12 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             return;
         }
 
-        var endpoint = new EndpointSettings { Aliases = current.Aliases, DriverOpts = current.DriverOpts, IPAMConfig = current.IPAMConfig };
+        var endpoint = new EndpointSettings
+        {
+            Aliases = current.Aliases,
+            DriverOpts = current.DriverOpts,
+            IPAMConfig = current.IPAMConfig,
+        };
         try
         {
             await DisconnectAsync(network.ID, container, cancellationToken);
@@ -84,8 +98,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             if (found.Config?.Labels?.ContainsKey(ContainerLabels.Owner) == true)
             {
                 await access.CallAsync(
-                    (client, token) => client.Containers.KillContainerAsync(container, new ContainerKillParameters { Signal = "SIGKILL" }, token),
-                    cancellationToken);
+                    (client, token) =>
+                        client.Containers.KillContainerAsync(container, new ContainerKillParameters { Signal = "SIGKILL" }, token),
+                    cancellationToken
+                );
             }
             else
             {
@@ -144,7 +160,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
                 ContainerInspectResponse container = await InspectAsync(found.ID, cancellationToken);
                 if (IsWaitingFor(driver, container))
                 {
-                    await access.CallAsync<bool>((client, token) => client.Containers.StartContainerAsync(found.ID, null, token), cancellationToken);
+                    await access.CallAsync<bool>(
+                        (client, token) => client.Containers.StartContainerAsync(found.ID, null, token),
+                        cancellationToken
+                    );
                     DockerLog.UserContainerStarted(logger, container.Name.TrimStart('/'));
                 }
             }
@@ -157,8 +176,11 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
 
     /// <summary>Gets whether the engine tried to start a container without the driver, and the user wants the engine to start it.</summary>
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
-        driver.Length > 0 && container.State is { Running: false, Error: { } error } && error.Contains(driver, StringComparison.Ordinal)
-        && container.HostConfig?.RestartPolicy?.Name is { } policy && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
+        driver.Length > 0
+        && container.State is { Running: false, Error: { } error }
+        && error.Contains(driver, StringComparison.Ordinal)
+        && container.HostConfig?.RestartPolicy?.Name is { } policy
+        && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
 
     private static bool IsOfUser(ContainerListResponse container) => container.Labels?.ContainsKey(ContainerLabels.Owner) != true;
 
@@ -177,8 +199,13 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         }
     }
 
-    private void LogFailure(string container, string network, Exception e) => DockerLog.NotReconnected(
-        logger, container, network, (e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message).TrimEnd('.'));
+    private void LogFailure(string container, string network, Exception e) =>
+        DockerLog.NotReconnected(
+            logger,
+            container,
+            network,
+            (e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message).TrimEnd('.')
+        );
 
     // An engine can disconnect containers that it cannot read.
     private async Task<ContainerInspectResponse> TryInspectAsync(string container, CancellationToken cancellationToken)
@@ -194,7 +221,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     private Task<ContainerInspectResponse> InspectAsync(string container, CancellationToken cancellationToken) =>
-        access.CallAsync<ContainerInspectResponse>((client, token) => client.Containers.InspectContainerAsync(container, token), cancellationToken);
+        access.CallAsync<ContainerInspectResponse>(
+            (client, token) => client.Containers.InspectContainerAsync(container, token),
+            cancellationToken
+        );
 
     private Task DisconnectAsync(string network, string container, CancellationToken cancellationToken)
     {
@@ -209,6 +239,8 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     private Task<IList<ContainerListResponse>> ListAsync(
-        IReadOnlyCollection<string> networks, IReadOnlyCollection<string> states, CancellationToken cancellationToken) =>
-        access.ListContainersAsync(EngineAccess.Filters(("network", networks), ("status", states)), cancellationToken);
+        IReadOnlyCollection<string> networks,
+        IReadOnlyCollection<string> states,
+        CancellationToken cancellationToken
+    ) => access.ListContainersAsync(EngineAccess.Filters(("network", networks), ("status", states)), cancellationToken);
 }

@@ -3,8 +3,8 @@ using System.Globalization;
 using Docker.DotNet.Models;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using PortStatus = Swarm.Api.PortStatus;
 using PortConfig = Swarm.Api.PortConfig;
+using PortStatus = Swarm.Api.PortStatus;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -14,12 +14,17 @@ internal static class ContainerPorts
     public static PortStatus? Of(ContainerInspectResponse container, ClusterTask task)
     {
         var status = new PortStatus();
-        foreach ((string key, IList<PortBinding>? bindings) in (container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>())
-            .OrderBy(static p => p.Key, StringComparer.Ordinal))
+        foreach (
+            (string key, IList<PortBinding>? bindings) in (
+                container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>()
+            ).OrderBy(static p => p.Key, StringComparer.Ordinal)
+        )
         {
             string[] parts = key.Split('/');
-            if (!uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint target)
-                || !Enum.TryParse(parts.Length > 1 ? parts[1] : "tcp", ignoreCase: true, out PortConfig.Types.Protocol protocol))
+            if (
+                !uint.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out uint target)
+                || !Enum.TryParse(parts.Length > 1 ? parts[1] : "tcp", ignoreCase: true, out PortConfig.Types.Protocol protocol)
+            )
             {
                 continue;
             }
@@ -29,12 +34,16 @@ internal static class ContainerPorts
             {
                 if (uint.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out uint published))
                 {
-                    status.Ports.Add(new PortConfig
-                    {
-                        Name = NameOf(task, target, protocol, published),
-                        Protocol = protocol, TargetPort = target, PublishedPort = published,
-                        PublishMode = PortConfig.Types.PublishMode.Host,
-                    });
+                    status.Ports.Add(
+                        new PortConfig
+                        {
+                            Name = NameOf(task, target, protocol, published),
+                            Protocol = protocol,
+                            TargetPort = target,
+                            PublishedPort = published,
+                            PublishMode = PortConfig.Types.PublishMode.Host,
+                        }
+                    );
                 }
             }
         }
@@ -46,5 +55,11 @@ internal static class ContainerPorts
     private static string NameOf(ClusterTask task, uint target, PortConfig.Types.Protocol protocol, uint published) =>
         (task.Endpoint?.Ports ?? [])
             .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.TargetPort == target && p.Protocol == protocol)
-            .MinBy(p => p.PublishedPort == published ? 0 : p.PublishedPort == 0 ? 1 : 2)?.Name ?? "";
+            .MinBy(p =>
+                p.PublishedPort == published ? 0
+                : p.PublishedPort == 0 ? 1
+                : 2
+            )
+            ?.Name
+        ?? "";
 }

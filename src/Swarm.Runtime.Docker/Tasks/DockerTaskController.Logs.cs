@@ -16,7 +16,9 @@ internal sealed partial class DockerTaskController
     private static readonly TimeSpan MaxStreamsApart = TimeSpan.FromMilliseconds(10);
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
-        LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         CheckOpen();
         if (await _container.FindAsync(cancellationToken) is null)
@@ -43,7 +45,13 @@ internal sealed partial class DockerTaskController
             // between the two streams, so the values must not change.
             var given = new Dictionary<LogStream, DateTimeOffset>(last);
             IAsyncEnumerable<TaskLogLine> reading = ContainerLog.ReadAsync(
-                services.Access, _container.Id!, options, after, services.Options.MaxLogLineBytes, cancellationToken);
+                services.Access,
+                _container.Id!,
+                options,
+                after,
+                services.Options.MaxLogLineBytes,
+                cancellationToken
+            );
             await using IAsyncEnumerator<TaskLogLine> lines = reading.GetAsyncEnumerator(cancellationToken);
             while (await NextAsync(lines, options.Follow, cancellationToken))
             {

@@ -24,7 +24,8 @@ internal sealed partial class DockerTaskController
                     ? await DockerExec.StartAsync(services, container.ID, start, stop)
                     : throw Fatal("does not run");
             },
-            cancellationToken);
+            cancellationToken
+        );
         return exec!;
     }
 
@@ -42,7 +43,9 @@ internal sealed partial class DockerTaskController
         try
         {
             await services.Access.CallAsync(
-                (client, token) => client.Containers.GetContainerStatsAsync(_container.Id!, parameters, last, token), cancellationToken);
+                (client, token) => client.Containers.GetContainerStatsAsync(_container.Id!, parameters, last, token),
+                cancellationToken
+            );
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
         {
@@ -58,7 +61,9 @@ internal sealed partial class DockerTaskController
         const int nanosPerTick = 100;
         ulong removable = _removableFiles.Select(name => details.Stats?.TryGetValue(name, out ulong bytes) == true ? bytes : 0).Max();
         return new TaskMeasurement(
-            TimeSpan.FromTicks((long)(processors.TotalUsage / nanosPerTick)), (long)(removable < memory ? memory - removable : memory));
+            TimeSpan.FromTicks((long)(processors.TotalUsage / nanosPerTick)),
+            (long)(removable < memory ? memory - removable : memory)
+        );
     }
 
     private sealed class LastValue : IProgress<ContainerStatsResponse>

@@ -15,7 +15,12 @@ namespace Swarm.Runtime.Docker;
 
 /// <summary>Controls the container of one task. Reads all state from the engine, so a new controller can continue at any time.</summary>
 internal sealed partial class DockerTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
-    : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IContainerStatusSource, IPortStatusSource
+    : ITaskController,
+        ITaskLogSource,
+        ITaskExecSource,
+        ITaskUsageSource,
+        IContainerStatusSource,
+        IPortStatusSource
 {
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
@@ -32,128 +37,146 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         return Task.CompletedTask;
     }
 
-    public Task PrepareAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            if (await _container.FindReadableAsync(stop) is { } existing)
+    public Task PrepareAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                await FinishPrepareAsync(existing, stop);
-                throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
-            }
-
-            ContainerPlan plan = await PlanAsync(stop);
-            IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
-            await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
-            await services.EndFormerWorkAsync(stop);
-            services.Files.Write(plan, _task);
-            using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
-            IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
-            ContainerNetworks.Put(joins, lease.Networks, plan.Create);
-            await _container.CreateAsync(plan.Create, stop);
-            await ConnectAsync(joins, stop);
-        },
-        cancellationToken);
-
-    public Task StartAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
-            if (_container.Id is not null)
-            {
-                // The container existed after prepare.
-                ContainerEnd.ThrowIfGone(found, _container.Name);
-            }
-
-            bool started = ContainerEnd.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
-            if (!started)
-            {
-                if (services.Files.IsNeeded(_task))
+                if (await _container.FindReadableAsync(stop) is { } existing)
                 {
-                    services.Files.Write(await PlanAsync(stop), _task);
+                    await FinishPrepareAsync(existing, stop);
+                    throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
                 }
 
-                // Somebody may have removed a network of the engine since the container was created.
-                using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
-                await _container.StartAsync(stop);
-            }
+                ContainerPlan plan = await PlanAsync(stop);
+                IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
+                await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
+                await services.EndFormerWorkAsync(stop);
+                services.Files.Write(plan, _task);
+                using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
+                IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
+                ContainerNetworks.Put(joins, lease.Networks, plan.Create);
+                await _container.CreateAsync(plan.Create, stop);
+                await ConnectAsync(joins, stop);
+            },
+            cancellationToken
+        );
 
-            await WaitHealthyAsync(stop);
-            if (started)
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
-            }
-        },
-        cancellationToken);
+                ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
+                if (_container.Id is not null)
+                {
+                    // The container existed after prepare.
+                    ContainerEnd.ThrowIfGone(found, _container.Name);
+                }
 
-    public Task WaitAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            await _container.WaitFoundAsync(stop);
-            Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
-                c => c is null || !ContainerEnd.WasStarted(c) || ContainerEnd.HasEnded(c) || ContainerEnd.IsUnhealthy(c) || _unhealthy.Length > 0,
-                stop);
-            ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
-            if (end is not null && !ContainerEnd.WasStarted(end))
+                bool started = ContainerEnd.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
+                if (!started)
+                {
+                    if (services.Files.IsNeeded(_task))
+                    {
+                        services.Files.Write(await PlanAsync(stop), _task);
+                    }
+
+                    // Somebody may have removed a network of the engine since the container was created.
+                    using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
+                    await _container.StartAsync(stop);
+                }
+
+                await WaitHealthyAsync(stop);
+                if (started)
+                {
+                    throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
+                }
+            },
+            cancellationToken
+        );
+
+    public Task WaitAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                throw Fatal("was never started");
-            }
+                await _container.WaitFoundAsync(stop);
+                Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
+                    c =>
+                        c is null
+                        || !ContainerEnd.WasStarted(c)
+                        || ContainerEnd.HasEnded(c)
+                        || ContainerEnd.IsUnhealthy(c)
+                        || _unhealthy.Length > 0,
+                    stop
+                );
+                ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
+                if (end is not null && !ContainerEnd.WasStarted(end))
+                {
+                    throw Fatal("was never started");
+                }
 
-            if (end is not null && !ContainerEnd.HasEnded(end))
+                if (end is not null && !ContainerEnd.HasEnded(end))
+                {
+                    // The agent can cancel this call and repeat it. Then the container must stop even if it is healthy again, because it gets no
+                    // new connections any longer.
+                    _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerEnd.UnhealthyText(end);
+                    await dependencies.Networks.DrainAsync(_task, stop);
+                    await StopAsync(stop);
+                    throw new TaskControllerException(_unhealthy);
+                }
+
+                _container.KeepStopped();
+                bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
+                ContainerEnd.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
+            },
+            cancellationToken
+        );
+
+    public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                // The agent can cancel this call and repeat it. Then the container must stop even if it is healthy again, because it gets no
-                // new connections any longer.
-                _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerEnd.UnhealthyText(end);
-                await dependencies.Networks.DrainAsync(_task, stop);
-                await StopAsync(stop);
-                throw new TaskControllerException(_unhealthy);
-            }
+                if (await _container.FindIdAsync(stop))
+                {
+                    await StopAsync(stop);
+                }
+            },
+            cancellationToken
+        );
 
-            _container.KeepStopped();
-            bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
-            ContainerEnd.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
-        },
-        cancellationToken);
-
-    public Task ShutdownAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            if (await _container.FindIdAsync(stop))
+    public Task TerminateAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                await StopAsync(stop);
-            }
-        },
-        cancellationToken);
+                if (await _container.FindIdAsync(stop))
+                {
+                    await _container.KillAsync(stop);
+                }
+            },
+            cancellationToken
+        );
 
-    public Task TerminateAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            if (await _container.FindIdAsync(stop))
+    public Task RemoveAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
             {
-                await _container.KillAsync(stop);
-            }
-        },
-        cancellationToken);
+                if (await _container.FindIdAsync(stop))
+                {
+                    // Callers that want a grace period call shutdown first.
+                    await _container.RemoveAsync(stop);
+                }
 
-    public Task RemoveAsync(CancellationToken cancellationToken = default) => CallAsync(
-        async stop =>
-        {
-            if (await _container.FindIdAsync(stop))
-            {
-                // Callers that want a grace period call shutdown first.
-                await _container.RemoveAsync(stop);
-            }
+                // A node with networks of the cluster removes all unused networks in the background.
+                if (services.NetworkSync.Driver.Length == 0 && LocalNetworks.Of(_task).Any())
+                {
+                    await services.Networks.RemoveUnusedAsync(_task.NodeId, driver: "", new Dictionary<string, string>(), stop);
+                }
 
-            // A node with networks of the cluster removes all unused networks in the background.
-            if (services.NetworkSync.Driver.Length == 0 && LocalNetworks.Of(_task).Any())
-            {
-                await services.Networks.RemoveUnusedAsync(_task.NodeId, driver: "", new Dictionary<string, string>(), stop);
-            }
-
-            services.Files.Delete(_task.NodeId, _task.Id);
-            services.OnTaskRemoved(_task.Id);
-            services.NetworkSync.Request();
-        },
-        cancellationToken);
+                services.Files.Delete(_task.NodeId, _task.Id);
+                services.OnTaskRemoved(_task.Id);
+                services.NetworkSync.Request();
+            },
+            cancellationToken
+        );
 
     public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
     {
@@ -194,7 +217,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 Node = services.TemplateNode,
                 Driver = services.NetworkSync.Driver,
                 IsDevice = static path => FileStatus.Get(path, followLink: true).Kind == FileKind.Device,
-            });
+            }
+        );
     }
 
     private async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(CancellationToken stop) =>
@@ -226,7 +250,9 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private async Task WaitHealthyAsync(CancellationToken stop)
     {
         Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
-            static c => c is null || ContainerEnd.HasEnded(c) || !ContainerEnd.IsStartingHealth(c), stop);
+            static c => c is null || ContainerEnd.HasEnded(c) || !ContainerEnd.IsStartingHealth(c),
+            stop
+        );
         ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
         if (now is null || ContainerEnd.HasEnded(now))
         {

@@ -21,8 +21,14 @@ internal static class OutOfMemory
     public static async Task<bool> EndedAsync(EngineSession session, ContainerInspectResponse container, CancellationToken stop)
     {
         State state = container.State ?? new State();
-        if (state.OOMKilled || state.ExitCode != ContainerEnd.Killed || ContainerEnd.IsRemoved(container)
-            || container.HostConfig is not { Memory: > 0 } || At(state.StartedAt) is not { } started || At(state.FinishedAt) is not { } finished)
+        if (
+            state.OOMKilled
+            || state.ExitCode != ContainerEnd.Killed
+            || ContainerEnd.IsRemoved(container)
+            || container.HostConfig is not { Memory: > 0 }
+            || At(state.StartedAt) is not { } started
+            || At(state.FinishedAt) is not { } finished
+        )
         {
             return state.OOMKilled;
         }

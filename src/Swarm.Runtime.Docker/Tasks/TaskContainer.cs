@@ -116,7 +116,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <returns>The state for which the condition is true.</returns>
     /// <exception cref="TaskControllerException">For several minutes, the engine could read other containers, but not this one.</exception>
     public async Task<ContainerInspectResponse?> WaitUntilAsync(
-        Func<ContainerInspectResponse?, bool> isDone, CancellationToken stop, bool mustRead = true)
+        Func<ContainerInspectResponse?, bool> isDone,
+        CancellationToken stop,
+        bool mustRead = true
+    )
     {
         using ContainerWatch watch = services.Events.Watch(Id!);
         long? unreadableSince = null;
@@ -154,7 +157,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         try
         {
             CreateContainerResponse created = await services.Access.CallAsync<CreateContainerResponse>(
-                (client, token) => client.Containers.CreateContainerAsync(parameters, token), stop);
+                (client, token) => client.Containers.CreateContainerAsync(parameters, token),
+                stop
+            );
             SetId(created.ID);
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
@@ -208,7 +213,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             await services.Access.CallAsync(
                 (client, token) => client.Containers.KillContainerAsync(Id!, new ContainerKillParameters { Signal = "SIGKILL" }, token),
-                stop);
+                stop
+            );
         }
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
         {
@@ -343,7 +349,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             await Task.Delay(NameConflictDelay, services.Time, stop);
         }
 
-        throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"task {task.Id} cannot create its container yet: {rejection}");
+        throw new TaskControllerException(
+            TaskControllerErrorKind.Temporary,
+            $"task {task.Id} cannot create its container yet: {rejection}"
+        );
     }
 
     // The labels show whether the container belongs to this task.

@@ -45,7 +45,9 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
     }
 
     public async IAsyncEnumerable<TaskLogLine> ReadAsync(
-        LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         long next = 0;
         for (bool begun = false; ; begun = true)
@@ -95,7 +97,6 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
 
             yield return line;
             text = end < 0 ? ReadOnlyMemory<byte>.Empty : text[(end + 1)..];
-        }
-        while (!text.IsEmpty);
+        } while (!text.IsEmpty);
     }
 }

@@ -84,11 +84,14 @@ public sealed class InProcessExecutor : ExecutorBase
     }
 
     /// <inheritdoc/>
-    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
-    {
-        Resources = new Resources { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes },
-        Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } },
-    });
+    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            new NodeDescription
+            {
+                Resources = new Resources { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes },
+                Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } },
+            }
+        );
 
     /// <inheritdoc/>
     public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
@@ -137,8 +140,9 @@ public sealed class InProcessExecutor : ExecutorBase
     {
         // The value is set in this async method. So it applies only to code that the work awaits or starts.
         InProcessTaskLoggerProvider.Current = context;
-        using IDisposable configuration = context.UseConfiguration(
-            () => InProcessConfiguration.Create(_options, context.WorkName, context.Settings));
+        using IDisposable configuration = context.UseConfiguration(() =>
+            InProcessConfiguration.Create(_options, context.WorkName, context.Settings)
+        );
         using Activity? activity = InProcessMetrics.Activities.StartActivity("swarm.task.run");
         activity?.SetTag("swarm.task.id", context.Task.Id).SetTag("swarm.task.name", context.TaskName);
         InProcessMetrics.Running.Add(1);
@@ -211,8 +215,14 @@ internal static class InProcessMetrics
     private static readonly Meter Meter = new(SwarmTelemetry.InProcess);
 
     public static readonly UpDownCounter<long> Running = Meter.CreateUpDownCounter<long>(
-        "swarm.inproc.tasks.running", "{task}", "Tasks whose work runs");
+        "swarm.inproc.tasks.running",
+        "{task}",
+        "Tasks whose work runs"
+    );
 
     public static readonly Counter<long> Ended = Meter.CreateCounter<long>(
-        "swarm.inproc.tasks.ended", "{task}", "Tasks whose work has ended");
+        "swarm.inproc.tasks.ended",
+        "{task}",
+        "Tasks whose work has ended"
+    );
 }

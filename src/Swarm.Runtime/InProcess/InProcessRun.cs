@@ -264,10 +264,16 @@ internal sealed class InProcessRun : IDisposable
         }
 
         using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
-            static (state, token) => ((TaskCompletionSource<bool>)state!).TrySetCanceled(token), waiter);
+            static (state, token) => ((TaskCompletionSource<bool>)state!).TrySetCanceled(token),
+            waiter
+        );
         using ITimer? timer = limit is { } wait
             ? _time.CreateTimer(
-                static state => ((TaskCompletionSource<bool>)state!).TrySetResult(false), waiter, wait, Timeout.InfiniteTimeSpan)
+                static state => ((TaskCompletionSource<bool>)state!).TrySetResult(false),
+                waiter,
+                wait,
+                Timeout.InfiniteTimeSpan
+            )
             : null;
         try
         {
@@ -303,7 +309,9 @@ internal sealed class InProcessRun : IDisposable
         {
             _ended = true;
             _exitCode = _unhealthyReason is null ? exitCode : Math.Max(exitCode, 1);
-            _exitMessage = _unhealthyReason is null ? message : $"task: unhealthy: {(_unhealthyReason.Length > 0 ? _unhealthyReason : "no reason given")}";
+            _exitMessage = _unhealthyReason is null
+                ? message
+                : $"task: unhealthy: {(_unhealthyReason.Length > 0 ? _unhealthyReason : "no reason given")}";
             waiters = [.. _waiters];
         }
 

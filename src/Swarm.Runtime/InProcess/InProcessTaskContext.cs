@@ -84,14 +84,16 @@ public sealed class InProcessTaskContext
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(port, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, 65535);
-        _run.ReportPort(new PortConfig
-        {
-            Name = name,
-            Protocol = protocol,
-            TargetPort = (uint)port,
-            PublishedPort = (uint)port,
-            PublishMode = PortConfig.Types.PublishMode.Host,
-        });
+        _run.ReportPort(
+            new PortConfig
+            {
+                Name = name,
+                Protocol = protocol,
+                TargetPort = (uint)port,
+                PublishedPort = (uint)port,
+                PublishMode = PortConfig.Types.PublishMode.Host,
+            }
+        );
     }
 
     /// <summary>
@@ -115,28 +117,33 @@ public sealed class InProcessTaskContext
     /// <summary>Gets the content of a secret that the task uses.</summary>
     /// <param name="name">The name of the secret. For a later version of a secret, the name of the first version also works.</param>
     /// <returns>The content. Null if the task uses no secret with this name.</returns>
-    public ReadOnlyMemory<byte>? GetSecret(string name) => TaskReferences.Secrets(Task, _dependencies)
-        .Where(secret => DataVersion.IsNamed(secret.Spec?.Annotations, name))
-        .OrderByDescending(secret => IsExactName(secret.Spec?.Annotations, name))
-        .Select(static secret => (ReadOnlyMemory<byte>?)secret.Spec.Data.Memory)
-        .FirstOrDefault();
+    public ReadOnlyMemory<byte>? GetSecret(string name) =>
+        TaskReferences
+            .Secrets(Task, _dependencies)
+            .Where(secret => DataVersion.IsNamed(secret.Spec?.Annotations, name))
+            .OrderByDescending(secret => IsExactName(secret.Spec?.Annotations, name))
+            .Select(static secret => (ReadOnlyMemory<byte>?)secret.Spec.Data.Memory)
+            .FirstOrDefault();
 
     /// <summary>Gets the content of a config that the task uses.</summary>
     /// <param name="name">The name of the config. For a later version of a config, the name of the first version also works.</param>
     /// <returns>The content. Null if the task uses no config with this name.</returns>
-    public ReadOnlyMemory<byte>? GetConfig(string name) => TaskReferences.Configs(Task, _dependencies)
-        .Where(config => DataVersion.IsNamed(config.Spec?.Annotations, name))
-        .OrderByDescending(config => IsExactName(config.Spec?.Annotations, name))
-        .Select(static config => (ReadOnlyMemory<byte>?)config.Spec.Data.Memory)
-        .FirstOrDefault();
+    public ReadOnlyMemory<byte>? GetConfig(string name) =>
+        TaskReferences
+            .Configs(Task, _dependencies)
+            .Where(config => DataVersion.IsNamed(config.Spec?.Annotations, name))
+            .OrderByDescending(config => IsExactName(config.Spec?.Annotations, name))
+            .Select(static config => (ReadOnlyMemory<byte>?)config.Spec.Data.Memory)
+            .FirstOrDefault();
 
     /// <summary>Gets the path of a cluster volume that the task uses.</summary>
     /// <param name="name">The name of the volume, or <c>group:NAME</c> if the service requests any volume of a group.</param>
     /// <returns>The path on this node. Null if the task uses no volume with this name.</returns>
-    public string? GetVolumePath(string name) => Task.GetVolumes()
-        .Where(volume => string.Equals(volume.Source, name, StringComparison.OrdinalIgnoreCase))
-        .Select(volume => _dependencies.GetVolumePath(volume.Id))
-        .FirstOrDefault();
+    public string? GetVolumePath(string name) =>
+        Task.GetVolumes()
+            .Where(volume => string.Equals(volume.Source, name, StringComparison.OrdinalIgnoreCase))
+            .Select(volume => _dependencies.GetVolumePath(volume.Id))
+            .FirstOrDefault();
 
     private static bool IsExactName(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase);

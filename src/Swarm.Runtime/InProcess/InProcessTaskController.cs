@@ -8,8 +8,11 @@ namespace Swarm.Runtime;
 
 /// <summary>Controls the work of one task inside the host program.</summary>
 internal sealed class InProcessTaskController(
-    InProcessExecutor executor, ClusterTask task, ITaskDependencies dependencies, InProcessRun run)
-    : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
+    InProcessExecutor executor,
+    ClusterTask task,
+    ITaskDependencies dependencies,
+    InProcessRun run
+) : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
 {
     private ClusterTask _task = task;
     private bool _closed;
@@ -22,17 +25,18 @@ internal sealed class InProcessTaskController(
 
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => Call(() => _task = task);
 
-    public Task PrepareAsync(CancellationToken cancellationToken = default) => Call(() =>
-    {
-        if (run.Prepared)
+    public Task PrepareAsync(CancellationToken cancellationToken = default) =>
+        Call(() =>
         {
-            throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
-        }
+            if (run.Prepared)
+            {
+                throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
+            }
 
-        Find(InProcessPayload.Read(_task));
-        CheckDependencies();
-        run.MarkPrepared();
-    });
+            Find(InProcessPayload.Read(_task));
+            CheckDependencies();
+            run.MarkPrepared();
+        });
 
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -78,7 +82,8 @@ internal sealed class InProcessTaskController(
             string name = InProcessPayload.TryRead(_task)?.Name ?? "";
             throw new TaskControllerException(
                 $"the work '{name}' did not end within {run.GracePeriod.TotalSeconds:0.###} s after the stop request. "
-                + "Code inside the host process cannot be killed, so it must observe its cancellation token.");
+                    + "Code inside the host process cannot be killed, so it must observe its cancellation token."
+            );
         }
     }
 
@@ -104,9 +109,12 @@ internal sealed class InProcessTaskController(
         return ValueTask.CompletedTask;
     }
 
-    private InProcessWork Find(InProcessSpec spec) => executor.FindWork(spec.Name)
-        ?? throw new TaskControllerException($"no work named '{spec.Name}' is registered in the program that runs this node. "
-            + "Call InProcessExecutor.Register with this name.");
+    private InProcessWork Find(InProcessSpec spec) =>
+        executor.FindWork(spec.Name)
+        ?? throw new TaskControllerException(
+            $"no work named '{spec.Name}' is registered in the program that runs this node. "
+                + "Call InProcessExecutor.Register with this name."
+        );
 
     // Count looks up each secret and config. It throws if one is missing.
     private void CheckDependencies() =>

@@ -7,9 +7,7 @@ namespace Swarm.Runtime;
 /// <summary>The networks of a node that cannot connect tasks to networks of the cluster. Thread-safe.</summary>
 internal sealed class NoTaskNetworks : ITaskNetworks
 {
-    private NoTaskNetworks()
-    {
-    }
+    private NoTaskNetworks() { }
 
     /// <summary>The only instance.</summary>
     public static NoTaskNetworks Instance { get; } = new();
@@ -37,7 +35,8 @@ internal sealed class NoTaskNetworks : ITaskNetworks
         if (task.Networks.FirstOrDefault(static n => n.Addresses.Count > 0) is { } attachment)
         {
             throw new TaskControllerException(
-                $"this node cannot connect tasks to the network {attachment.Network?.Spec?.Annotations?.Name}. Enable the networks of the node.");
+                $"this node cannot connect tasks to the network {attachment.Network?.Spec?.Annotations?.Name}. Enable the networks of the node."
+            );
         }
     }
 }

@@ -20,11 +20,15 @@ public static class ClaimedResources
     public static IEnumerable<string> ToVariables(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return task.AssignedGenericResources
-            .Select(static resource => resource.ResourceCase == GenericResource.ResourceOneofCase.NamedResourceSpec
-                ? (resource.NamedResourceSpec.Kind, resource.NamedResourceSpec.Value)
-                : (Kind: resource.DiscreteResourceSpec?.Kind ?? "",
-                    Value: (resource.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)))
+        return task
+            .AssignedGenericResources.Select(static resource =>
+                resource.ResourceCase == GenericResource.ResourceOneofCase.NamedResourceSpec
+                    ? (resource.NamedResourceSpec.Kind, resource.NamedResourceSpec.Value)
+                    : (
+                        Kind: resource.DiscreteResourceSpec?.Kind ?? "",
+                        Value: (resource.DiscreteResourceSpec?.Value ?? 0).ToString(CultureInfo.InvariantCulture)
+                    )
+            )
             .GroupBy(static resource => resource.Kind, static resource => resource.Value, StringComparer.Ordinal)
             .OrderBy(static kind => kind.Key, StringComparer.Ordinal)
             .Select(static kind => $"{VariablePrefix}{kind.Key.ToUpperInvariant()}={string.Join(',', kind)}");
@@ -36,8 +40,8 @@ public static class ClaimedResources
     public static IEnumerable<string> GetNames(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return task.AssignedGenericResources
-            .Where(static resource => resource.ResourceCase == GenericResource.ResourceOneofCase.NamedResourceSpec)
+        return task
+            .AssignedGenericResources.Where(static resource => resource.ResourceCase == GenericResource.ResourceOneofCase.NamedResourceSpec)
             .Select(static resource => resource.NamedResourceSpec.Value);
     }
 }

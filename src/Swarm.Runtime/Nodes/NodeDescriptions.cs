@@ -69,7 +69,9 @@ public static class NodeDescriptions
         into.NanoCpus = into.NanoCpus != 0 ? into.NanoCpus : from.NanoCpus;
         into.MemoryBytes = into.MemoryBytes != 0 ? into.MemoryBytes : from.MemoryBytes;
         HashSet<string> known = [.. into.Generic.Select(KindOf)];
-        into.Generic.AddRange(from.Generic.Where(resource => !known.Contains(KindOf(resource))).Select(static resource => resource.Clone()));
+        into.Generic.AddRange(
+            from.Generic.Where(resource => !known.Contains(KindOf(resource))).Select(static resource => resource.Clone())
+        );
     }
 
     private static string KindOf(GenericResource resource) => resource.NamedResourceSpec?.Kind ?? resource.DiscreteResourceSpec?.Kind ?? "";

@@ -48,7 +48,8 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the process executor needs Linux on x86-64 or arm64. Use another executor on this machine.");
+                "the process executor needs Linux on x86-64 or arm64. Use another executor on this machine."
+            );
         }
 
         try
@@ -57,7 +58,11 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         }
         catch (TaskControllerException e)
         {
-            throw new ArgumentException($"{nameof(ProcessExecutorOptions)}.{nameof(options.DefaultUser)}: {e.Message}.", nameof(options), e);
+            throw new ArgumentException(
+                $"{nameof(ProcessExecutorOptions)}.{nameof(options.DefaultUser)}: {e.Message}.",
+                nameof(options),
+                e
+            );
         }
 
         ILogger log = logger ?? (ILogger)NullLogger.Instance;
@@ -65,8 +70,16 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         string? cgroups = TaskCgroup.FindBase(options);
         _stateLock = LockStateDirectory(options.StateDirectory, tasks);
         _services = new RunServices(
-            options, tasks, cgroups, new DependencyFiles(options), new ServiceUsers(tasks, log), new ProcessWatcher(options.PollInterval, log),
-            new ProcessScanner(), time ?? TimeProvider.System, log);
+            options,
+            tasks,
+            cgroups,
+            new DependencyFiles(options),
+            new ServiceUsers(tasks, log),
+            new ProcessWatcher(options.PollInterval, log),
+            new ProcessScanner(),
+            time ?? TimeProvider.System,
+            log
+        );
     }
 
     /// <summary>Creates the value for <see cref="TaskSpec.Generic"/>.</summary>
@@ -76,21 +89,24 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         new() { Kind = RuntimePlugins.Process, Payload = Google.Protobuf.WellKnownTypes.Any.Pack(spec) };
 
     /// <inheritdoc/>
-    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
-    {
-        Hostname = Environment.MachineName,
+    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            new NodeDescription
+            {
+                Hostname = Environment.MachineName,
 
-        // Docker's scheduler compares this value with the platforms of an image, and case matters. So it does not select nodes without a
-        // container runtime. Placement constraints ignore the case.
-        Platform = new Platform { Os = "Linux", Architecture = ProcessorName },
-        Resources = new Resources { NanoCpus = Environment.ProcessorCount * 1_000_000_000L, MemoryBytes = MemoryBytes() },
+                // Docker's scheduler compares this value with the platforms of an image, and case matters. So it does not select nodes without a
+                // container runtime. Placement constraints ignore the case.
+                Platform = new Platform { Os = "Linux", Architecture = ProcessorName },
+                Resources = new Resources { NanoCpus = Environment.ProcessorCount * 1_000_000_000L, MemoryBytes = MemoryBytes() },
 
-        // Processes use the network of the node, also if the node cannot connect them to other networks.
-        Engine = new EngineDescription
-        {
-            Plugins = { RuntimePlugins.Describe(RuntimeName), NetworkDrivers.Describe(NetworkObjects.Host) },
-        },
-    });
+                // Processes use the network of the node, also if the node cannot connect them to other networks.
+                Engine = new EngineDescription
+                {
+                    Plugins = { RuntimePlugins.Describe(RuntimeName), NetworkDrivers.Describe(NetworkObjects.Host) },
+                },
+            }
+        );
 
     /// <inheritdoc/>
     public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
@@ -127,14 +143,18 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         // Processes whose directory no longer exists, for example because somebody deleted it.
         string[] keep = [.. known.Select(id => new TaskDirectory(_services.TasksDirectory, id).Work)];
         ProcessScan scan = await _services.Scanner.ScanAsync();
-        IEnumerable<string> strays = scan.ByTask
-            .Select(static group => group.Key)
+        IEnumerable<string> strays = scan
+            .ByTask.Select(static group => group.Key)
             .Where(marker => marker.StartsWith(_services.TasksDirectory + "/", StringComparison.Ordinal))
             .Except(keep);
         foreach (string marker in strays)
         {
             await new ProcessTree(marker, null, _services.Scanner).KillAsync(
-                0, _services.Options.KillTimeout, _services.Time, cancellationToken);
+                0,
+                _services.Options.KillTimeout,
+                _services.Time,
+                cancellationToken
+            );
         }
 
         if (left is not null)
@@ -167,10 +187,12 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <summary>The values of templates, as on nodes with containers.</summary>
-    internal NodeDescription TemplateNode => new()
-    {
-        Hostname = _hostname, Platform = new Platform { Os = "linux", Architecture = ProcessorName },
-    };
+    internal NodeDescription TemplateNode =>
+        new()
+        {
+            Hostname = _hostname,
+            Platform = new Platform { Os = "linux", Architecture = ProcessorName },
+        };
 
     private static string ProcessorName => RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "aarch64" : "x86_64";
 
@@ -211,7 +233,10 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 
         RemoveRun(run);
         ProcessLog.UnknownRemoved(
-            _services.Logger, id, wasRunning ? "stopped and removed, because this node no longer has the task" : "deleted the files of this old task");
+            _services.Logger,
+            id,
+            wasRunning ? "stopped and removed, because this node no longer has the task" : "deleted the files of this old task"
+        );
         return null;
     }
 
@@ -224,22 +249,32 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
             TaskDirectory.CreatePassThrough(tasksDirectory);
 
             // Processes of other users can enter this directory. A user who can open the file could lock it.
-            return new FileStream(path, new FileStreamOptions
-            {
-                Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None,
-                UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-            });
+            return new FileStream(
+                path,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.OpenOrCreate,
+                    Access = FileAccess.ReadWrite,
+                    Share = FileShare.None,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                }
+            );
         }
         catch (UnauthorizedAccessException e)
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, $"state directory {stateDirectory} is not writable: {e.Message}", e);
+                SwarmErrorCode.FailedPrecondition,
+                $"state directory {stateDirectory} is not writable: {e.Message}",
+                e
+            );
         }
         catch (IOException e) when (File.Exists(path))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"state directory {stateDirectory} is in use by another agent. Stop that agent or use another directory.", e);
+                $"state directory {stateDirectory} is in use by another agent. Stop that agent or use another directory.",
+                e
+            );
         }
         catch (IOException e)
         {

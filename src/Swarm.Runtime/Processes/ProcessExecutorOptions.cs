@@ -28,7 +28,8 @@ public sealed class ProcessExecutorOptions
     /// process.
     /// </summary>
     public string SearchPath { get; set; } =
-        Environment.GetEnvironmentVariable("PATH") is { Length: > 0 } path ? path
+        Environment.GetEnvironmentVariable("PATH") is { Length: > 0 } path
+            ? path
             : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     /// <summary>

@@ -12,16 +12,20 @@ internal static partial class ProcessLog
     public static partial void Adopted(ILogger logger, string taskId, int? pid);
 
     [LoggerMessage(
-        EventId = 502, Level = LogLevel.Warning,
-        Message = "Task {TaskId}: {Error}. If the task runs, it continues until it must stop. Otherwise it is prepared again.")]
+        EventId = 502,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: {Error}. If the task runs, it continues until it must stop. Otherwise it is prepared again."
+    )]
     public static partial void PreparedAgain(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 503, Level = LogLevel.Information, Message = "Task {TaskId}: {Action}")]
     public static partial void UnknownRemoved(ILogger logger, string taskId, string action);
 
     [LoggerMessage(
-        EventId = 504, Level = LogLevel.Error,
-        Message = "Task {TaskId}: this node no longer has the task, but cannot stop it: {Error}")]
+        EventId = 504,
+        Level = LogLevel.Error,
+        Message = "Task {TaskId}: this node no longer has the task, but cannot stop it: {Error}"
+    )]
     public static partial void UnknownNotEnded(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Error, Message = "Task {TaskId}: {Error}")]
@@ -40,8 +44,10 @@ internal static partial class ProcessLog
     public static partial void OutputLost(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
-        EventId = 510, Level = LogLevel.Warning,
-        Message = "Task {TaskId}: cannot read its output or its port file{Now}: {Error}")]
+        EventId = 510,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: cannot read its output or its port file{Now}: {Error}"
+    )]
     public static partial void OutputNotTaken(ILogger logger, string taskId, string now, string error);
 
     [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "Task {TaskId}: cannot read its output")]

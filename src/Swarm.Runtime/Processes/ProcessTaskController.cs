@@ -8,7 +8,13 @@ namespace Swarm.Runtime.Process;
 
 /// <summary>Controls the processes of one task.</summary>
 internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies dependencies, ProcessExecutor executor)
-    : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
+    : ITaskController,
+        ITaskLogSource,
+        ITaskExecSource,
+        ITaskUsageSource,
+        IContainerStatusSource,
+        IPortStatusSource,
+        ITaskStatusNotifier
 {
     private ClusterTask _task = task;
     private ProcessRun? _run;
@@ -16,37 +22,40 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
 
     public event EventHandler? StatusChanged;
 
-    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => CallAsync(_ =>
-    {
-        _task = task;
-        return Task.CompletedTask;
-    });
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
+        CallAsync(_ =>
+        {
+            _task = task;
+            return Task.CompletedTask;
+        });
 
     public Task PrepareAsync(CancellationToken cancellationToken = default) =>
         CallAsync(run => run.PrepareAsync(Expand(out ITaskDependencies expanded), expanded, cancellationToken));
 
-    public Task StartAsync(CancellationToken cancellationToken = default) => CallAsync(async run =>
-    {
-        try
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(async run =>
         {
-            await run.StartAsync(Expand(out ITaskDependencies expanded), expanded, cancellationToken);
-        }
-        catch (TaskControllerException e) when (e.Kind == TaskControllerErrorKind.AlreadyStarted)
-        {
-            // An earlier agent started the command, but did not wait until it listened.
+            try
+            {
+                await run.StartAsync(Expand(out ITaskDependencies expanded), expanded, cancellationToken);
+            }
+            catch (TaskControllerException e) when (e.Kind == TaskControllerErrorKind.AlreadyStarted)
+            {
+                // An earlier agent started the command, but did not wait until it listened.
+                await WaitForPortAsync(run, cancellationToken);
+                throw;
+            }
+
             await WaitForPortAsync(run, cancellationToken);
-            throw;
-        }
+        });
 
-        await WaitForPortAsync(run, cancellationToken);
-    });
-
-    public Task WaitAsync(CancellationToken cancellationToken = default) => CallAsync(async run =>
-    {
-        await run.CheckStartedAsync();
-        await run.WaitEndAsync(Timeout.InfiniteTimeSpan, cancellationToken);
-        run.ThrowIfFailed();
-    });
+    public Task WaitAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(async run =>
+        {
+            await run.CheckStartedAsync();
+            await run.WaitEndAsync(Timeout.InfiniteTimeSpan, cancellationToken);
+            run.ThrowIfFailed();
+        });
 
     public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
         CallAsync(run => run.StopAsync(immediately: false, cancellationToken));
@@ -54,14 +63,17 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
     public Task TerminateAsync(CancellationToken cancellationToken = default) =>
         CallAsync(run => run.StopAsync(immediately: true, cancellationToken));
 
-    public Task RemoveAsync(CancellationToken cancellationToken = default) => CallAsync(async run =>
-    {
-        await run.RemoveAsync(cancellationToken);
-        executor.RemoveRun(run);
-    });
+    public Task RemoveAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(async run =>
+        {
+            await run.RemoveAsync(cancellationToken);
+            executor.RemoveRun(run);
+        });
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
-        LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         ProcessRun run = Run();
         if (options.Follow)
@@ -81,7 +93,9 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
     public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
     {
         ITaskExec? exec = null;
-        await CallAsync(async run => exec = await run.StartExecAsync(Expand(out ITaskDependencies expanded), expanded, start, cancellationToken));
+        await CallAsync(async run =>
+            exec = await run.StartExecAsync(Expand(out ITaskDependencies expanded), expanded, start, cancellationToken)
+        );
         return exec!;
     }
 

@@ -27,8 +27,8 @@ public static class TaskReferences
 
     private static IEnumerable<string> Referenced(ClusterTask task, ResourceType type) =>
         (task.Spec?.ResourceReferences ?? [])
-        .Where(reference => reference.ResourceType == type)
-        .Select(static reference => reference.ResourceId);
+            .Where(reference => reference.ResourceType == type)
+            .Select(static reference => reference.ResourceId);
 
     private static TaskControllerException Missing(string kind, string id) =>
         new(TaskControllerErrorKind.Temporary, $"this node has not yet received {kind} {id}");

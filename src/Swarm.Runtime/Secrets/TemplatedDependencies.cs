@@ -14,8 +14,12 @@ namespace Swarm.Runtime;
 /// <param name="task">The task.</param>
 /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
 /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-internal sealed class TemplatedDependencies(ITaskDependencies source, ClusterTask task, IEnumerable<string> environment, NodeDescription? node)
-    : ITaskDependencies
+internal sealed class TemplatedDependencies(
+    ITaskDependencies source,
+    ClusterTask task,
+    IEnumerable<string> environment,
+    NodeDescription? node
+) : ITaskDependencies
 {
     /// <inheritdoc/>
     /// <exception cref="TaskControllerException">The template of the secret is invalid for this task.</exception>
@@ -43,22 +47,32 @@ internal sealed class TemplatedDependencies(ITaskDependencies source, ClusterTas
 
     /// <summary>Creates the template context for the environment variables of the task, which can contain secrets and configs.</summary>
     /// <returns>The context. It fails with a temporary error if the node has not received a secret or config yet.</returns>
-    public TaskTemplate CreateVariableTemplate() => PayloadTemplate.ForVariables(
-        task, node, id => GetSecret(id) ?? throw Missing("secret", id), id => GetConfig(id) ?? throw Missing("config", id));
+    public TaskTemplate CreateVariableTemplate() =>
+        PayloadTemplate.ForVariables(
+            task,
+            node,
+            id => GetSecret(id) ?? throw Missing("secret", id),
+            id => GetConfig(id) ?? throw Missing("config", id)
+        );
 
     private ByteString Expand(ByteString data, Driver templating, string what)
     {
         if (templating.Name != PayloadTemplate.Language)
         {
             throw new TaskControllerException(
-                $"{what}: templates of kind '{templating.Name}' are not supported. Use kind {PayloadTemplate.Language}.");
+                $"{what}: templates of kind '{templating.Name}' are not supported. Use kind {PayloadTemplate.Language}."
+            );
         }
 
         try
         {
             return new PayloadTemplate(
-                task, environment, node, id => source.GetSecret(id) ?? throw Missing("secret", id),
-                id => source.GetConfig(id) ?? throw Missing("config", id)).Expand(data);
+                task,
+                environment,
+                node,
+                id => source.GetSecret(id) ?? throw Missing("secret", id),
+                id => source.GetConfig(id) ?? throw Missing("config", id)
+            ).Expand(data);
         }
         catch (FormatException e)
         {

@@ -17,19 +17,24 @@ internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcome
     /// <param name="operation">The operation.</param>
     /// <param name="error">The exception of the call. Null if the call succeeded.</param>
     /// <returns>The result.</returns>
-    public static TaskOutcome From(TaskOperation operation, Exception? error) => error switch
-    {
-        null => Success(operation),
-        OperationCanceledException => new(operation, TaskOutcomeKind.Cancelled, "cancelled"),
-        TaskExitException exit => new(operation, TaskOutcomeKind.Exited, exit.Message),
-        TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted } =>
-            Success(operation),
-        TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => new(operation, TaskOutcomeKind.Temporary, error.Message),
-        TaskControllerException { Kind: TaskControllerErrorKind.Closed } => new(operation, TaskOutcomeKind.Cancelled, error.Message),
-        SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.Aborted or SwarmErrorCode.DeadlineExceeded } =>
-            new(operation, TaskOutcomeKind.Temporary, error.Message),
-        _ => new(operation, TaskOutcomeKind.Failed, error.Message),
-    };
+    public static TaskOutcome From(TaskOperation operation, Exception? error) =>
+        error switch
+        {
+            null => Success(operation),
+            OperationCanceledException => new(operation, TaskOutcomeKind.Cancelled, "cancelled"),
+            TaskExitException exit => new(operation, TaskOutcomeKind.Exited, exit.Message),
+            TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted } => Success(
+                operation
+            ),
+            TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => new(operation, TaskOutcomeKind.Temporary, error.Message),
+            TaskControllerException { Kind: TaskControllerErrorKind.Closed } => new(operation, TaskOutcomeKind.Cancelled, error.Message),
+            SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.Aborted or SwarmErrorCode.DeadlineExceeded } => new(
+                operation,
+                TaskOutcomeKind.Temporary,
+                error.Message
+            ),
+            _ => new(operation, TaskOutcomeKind.Failed, error.Message),
+        };
 }
 
 /// <summary>The kinds of results of an operation.</summary>

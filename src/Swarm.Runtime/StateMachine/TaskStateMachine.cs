@@ -102,14 +102,18 @@ internal static class TaskStateMachine
         }
     }
 
-    private static TaskDecision AfterStop(TaskState observed, in TaskOutcome outcome) => outcome.Kind switch
-    {
-        TaskOutcomeKind.Succeeded or TaskOutcomeKind.Exited => new TaskDecision(TaskState.Shutdown, "shutdown", "", TaskOperation.None),
-        TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled =>
-            Stay(observed, outcome.Operation) with { Error = outcome.Error, Delay = RetryDelay },
-        _ when outcome.Operation == TaskOperation.Shutdown => Stay(observed, TaskOperation.Terminate) with { Error = outcome.Error },
-        _ => new TaskDecision(TaskState.Failed, "could not be stopped", outcome.Error, TaskOperation.None),
-    };
+    private static TaskDecision AfterStop(TaskState observed, in TaskOutcome outcome) =>
+        outcome.Kind switch
+        {
+            TaskOutcomeKind.Succeeded or TaskOutcomeKind.Exited => new TaskDecision(TaskState.Shutdown, "shutdown", "", TaskOperation.None),
+            TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled => Stay(observed, outcome.Operation) with
+            {
+                Error = outcome.Error,
+                Delay = RetryDelay,
+            },
+            _ when outcome.Operation == TaskOperation.Shutdown => Stay(observed, TaskOperation.Terminate) with { Error = outcome.Error },
+            _ => new TaskDecision(TaskState.Failed, "could not be stopped", outcome.Error, TaskOperation.None),
+        };
 
     private static bool IsStop(TaskState desired) => desired > TaskState.Complete;
 
@@ -127,4 +131,9 @@ internal static class TaskStateMachine
 /// <param name="Delay">The delay before <paramref name="Operation"/>. It is not zero if the operation is repeated after a temporary error
 /// or a cancellation.</param>
 internal readonly record struct TaskDecision(
-    TaskState State, string Message, string Error, TaskOperation Operation, TimeSpan Delay = default);
+    TaskState State,
+    string Message,
+    string Error,
+    TaskOperation Operation,
+    TimeSpan Delay = default
+);

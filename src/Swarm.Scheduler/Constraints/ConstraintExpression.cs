@@ -58,7 +58,10 @@ public sealed class ConstraintExpression
     /// <param name="error">The error, in one line.</param>
     /// <returns>False if the text is not a constraint.</returns>
     public static bool TryParse(
-        string text, [NotNullWhen(true)] out ConstraintExpression? expression, [NotNullWhen(false)] out string? error)
+        string text,
+        [NotNullWhen(true)] out ConstraintExpression? expression,
+        [NotNullWhen(false)] out string? error
+    )
     {
         expression = null;
         if (!PlacementConstraint.TryParse(text, out PlacementConstraint? parts, out error))
@@ -106,8 +109,8 @@ internal static class AddressMatch
         int slash = desired.IndexOf('/', StringComparison.Ordinal);
         IPAddress? target = Read(slash < 0 ? desired : desired[..slash]);
         int prefix = -1;
-        bool prefixIsWrong = slash >= 0
-            && !int.TryParse(desired.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix);
+        bool prefixIsWrong =
+            slash >= 0 && !int.TryParse(desired.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix);
         if (target is null || prefixIsWrong)
         {
             return null;
@@ -138,7 +141,8 @@ internal static class AddressMatch
     /// <summary>Parses only the usual notation. The parser of .NET also accepts texts such as "1" and "0x7f.1".</summary>
     private static IPAddress? Read(string text)
     {
-        bool usual = (text.Contains(':', StringComparison.Ordinal) && !text.Contains('[', StringComparison.Ordinal))
+        bool usual =
+            (text.Contains(':', StringComparison.Ordinal) && !text.Contains('[', StringComparison.Ordinal))
             || (text.Count(static c => c == '.') == 3 && text.All(static c => char.IsAsciiDigit(c) || c == '.'));
         if (!usual || !IPAddress.TryParse(text, out IPAddress? address))
         {

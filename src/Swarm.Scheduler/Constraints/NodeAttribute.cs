@@ -71,27 +71,29 @@ internal readonly struct NodeAttribute
     public bool IsLabel => Kind is Source.NodeLabel or Source.EngineLabel;
 
     /// <summary>Gets the value. Empty if the node does not have it. Null if the key is unknown.</summary>
-    public string? Of(Node node) => Kind switch
-    {
-        Source.Id => node.Id,
-        Source.Hostname => node.GetConfirmedHostname(),
-        Source.Address => node.Status?.Addr ?? "",
-        Source.Role => node.Role == NodeRole.Manager ? "manager" : "worker",
-        Source.Os => node.Description?.Platform?.Os ?? "",
-        Source.Architecture => node.Description?.Platform?.Architecture ?? "",
-        Source.NodeLabel => Label(node.Spec?.Annotations?.Labels),
-        Source.EngineLabel => Label(node.Description?.Engine?.Labels),
-        _ => null,
-    };
+    public string? Of(Node node) =>
+        Kind switch
+        {
+            Source.Id => node.Id,
+            Source.Hostname => node.GetConfirmedHostname(),
+            Source.Address => node.Status?.Addr ?? "",
+            Source.Role => node.Role == NodeRole.Manager ? "manager" : "worker",
+            Source.Os => node.Description?.Platform?.Os ?? "",
+            Source.Architecture => node.Description?.Platform?.Architecture ?? "",
+            Source.NodeLabel => Label(node.Spec?.Annotations?.Labels),
+            Source.EngineLabel => Label(node.Description?.Engine?.Labels),
+            _ => null,
+        };
 
     /// <summary>Gets whether the node has reported the value. Then an empty value means that the node does not have the attribute.</summary>
-    public bool IsKnown(Node node) => Kind switch
-    {
-        Source.Hostname => node.Description?.Hostname is { Length: > 0 }, // The name can belong to another node.
-        Source.Address or Source.Os or Source.Architecture => Of(node) is { Length: > 0 },
-        Source.EngineLabel => Of(node) is { Length: > 0 } || node.Description.IsComplete(),
-        _ => true,
-    };
+    public bool IsKnown(Node node) =>
+        Kind switch
+        {
+            Source.Hostname => node.Description?.Hostname is { Length: > 0 }, // The name can belong to another node.
+            Source.Address or Source.Os or Source.Architecture => Of(node) is { Length: > 0 },
+            Source.EngineLabel => Of(node) is { Length: > 0 } || node.Description.IsComplete(),
+            _ => true,
+        };
 
     private static bool Has(string key, string prefix) =>
         key.Length > prefix.Length && key.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);

@@ -38,7 +38,8 @@ public sealed class ClusterVolumeFilter : IFilterPlugin
     }
 
     /// <inheritdoc/>
-    public string Explain(PlacementContext context, string reason, int nodes) => nodes == 1 ? reason + " (1 node)" : $"{reason} ({nodes} nodes)";
+    public string Explain(PlacementContext context, string reason, int nodes) =>
+        nodes == 1 ? reason + " (1 node)" : $"{reason} ({nodes} nodes)";
 
     // Most changes of a volume are about its status on nodes. They do not help a waiting task.
     private static bool HaveSameUse(Volume old, Volume now) =>

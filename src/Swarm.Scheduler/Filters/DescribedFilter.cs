@@ -10,15 +10,18 @@ internal sealed class DescribedFilter : IFilterPlugin
     public string Name => "described";
 
     public IReadOnlyList<QueueingHint> QueueingHints { get; } =
-        [QueueingHint.ForNodes(NodeChangeKinds.Capacity | NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
+    [QueueingHint.ForNodes(NodeChangeKinds.Capacity | NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
 
     /// <summary>Whether a filter rejected a node only because the node has not reported the value.</summary>
-    public static bool IsUnknown(PlacementContext context, NodeInfo node, IFilterPlugin rejectedBy) => !node.IsDescribed && rejectedBy switch
-    {
-        ResourceFilter or PluginFilter or PlatformFilter => true,
-        ConstraintFilter => context.Requirements.Constraints is { } constraints && Array.TrueForAll(constraints, c => c.Allows(node.Node)),
-        _ => false,
-    };
+    public static bool IsUnknown(PlacementContext context, NodeInfo node, IFilterPlugin rejectedBy) =>
+        !node.IsDescribed
+        && rejectedBy switch
+        {
+            ResourceFilter or PluginFilter or PlatformFilter => true,
+            ConstraintFilter => context.Requirements.Constraints is { } constraints
+                && Array.TrueForAll(constraints, c => c.Allows(node.Node)),
+            _ => false,
+        };
 
     public string? Filter(PlacementContext context, NodeInfo node) => null;
 

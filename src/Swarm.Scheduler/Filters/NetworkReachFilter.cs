@@ -17,7 +17,8 @@ public sealed class NetworkReachFilter : IFilterPlugin
 
     /// <inheritdoc/>
     /// <remarks>The scheduler also tries the tasks again when the last task has left a network.</remarks>
-    public IReadOnlyList<QueueingHint> QueueingHints { get; } = [QueueingHint.ForNodes(NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
+    public IReadOnlyList<QueueingHint> QueueingHints { get; } =
+    [QueueingHint.ForNodes(NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
 
     /// <inheritdoc/>
     public string? Filter(PlacementContext context, NodeInfo node)

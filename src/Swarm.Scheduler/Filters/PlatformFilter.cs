@@ -47,10 +47,11 @@ public sealed class PlatformFilter : IFilterPlugin
         desired.Length == 0 || string.Equals(desired, actual, StringComparison.OrdinalIgnoreCase);
 
     // Images use the architecture names of Go. Kernels use the names of uname.
-    private static string Normal(string architecture) => architecture switch
-    {
-        "x86_64" => "amd64",
-        "aarch64" => "arm64",
-        _ => architecture,
-    };
+    private static string Normal(string architecture) =>
+        architecture switch
+        {
+            "x86_64" => "amd64",
+            "aarch64" => "arm64",
+            _ => architecture,
+        };
 }

@@ -58,8 +58,10 @@ internal sealed class RequiredDrivers
         foreach (NetworkAttachment attachment in task.Networks)
         {
             // Most networks have the same driver.
-            if (attachment.Network?.DriverState?.Name is { Length: > 0 } network
-                && !_drivers.Contains((NetworkDrivers.PluginType, network)))
+            if (
+                attachment.Network?.DriverState?.Name is { Length: > 0 } network
+                && !_drivers.Contains((NetworkDrivers.PluginType, network))
+            )
             {
                 _drivers.Add((NetworkDrivers.PluginType, network));
             }
@@ -86,7 +88,10 @@ internal sealed class RequiredDrivers
     {
         // The docker command shows only the start of this text. So the drivers that nodes often lack come first.
         IEnumerable<string> missing =
-            [.. _drivers.Select(static d => $"no {d.Type.ToLowerInvariant()} driver {d.Name}"), $"no executor for runtime {_runtime}"];
+        [
+            .. _drivers.Select(static d => $"no {d.Type.ToLowerInvariant()} driver {d.Name}"),
+            $"no executor for runtime {_runtime}",
+        ];
         return string.Join(" or ", _logDriver.Length > 0 ? missing.Prepend($"no log driver {_logDriver}") : missing);
     }
 

@@ -15,8 +15,10 @@ internal sealed class NetworkTaskCounts
     private readonly Dictionary<string, (int OnDockerEngines, int OnNodes)> _tasks = new(StringComparer.Ordinal);
     private bool _hasFreedNetworks;
 
-    public static NetworkReach ReachOf(Node node) => DockerWorkers.IsDockerEngine(node) ? NetworkReach.DockerEngines
-        : DockerWorkers.HasGossip(node) ? NetworkReach.All : NetworkReach.Nodes;
+    public static NetworkReach ReachOf(Node node) =>
+        DockerWorkers.IsDockerEngine(node) ? NetworkReach.DockerEngines
+        : DockerWorkers.HasGossip(node) ? NetworkReach.All
+        : NetworkReach.Nodes;
 
     /// <summary>
     /// Gets the id and the name of each network that connects the tasks of several nodes. The network for published ports is not included:
@@ -58,7 +60,10 @@ internal sealed class NetworkTaskCounts
     public bool CanReach(string networkId, NetworkReach reach) =>
         _tasks.Count == 0
         || !_tasks.TryGetValue(networkId, out (int OnDockerEngines, int OnNodes) count)
-        || ((count.OnDockerEngines == 0 || reach.HasFlag(NetworkReach.DockerEngines)) && (count.OnNodes == 0 || reach.HasFlag(NetworkReach.Nodes)));
+        || (
+            (count.OnDockerEngines == 0 || reach.HasFlag(NetworkReach.DockerEngines))
+            && (count.OnNodes == 0 || reach.HasFlag(NetworkReach.Nodes))
+        );
 
     /// <summary>Returns whether the last task has left a network since the last call.</summary>
     public bool TakeFreedNetworks()

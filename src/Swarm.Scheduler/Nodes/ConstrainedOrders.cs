@@ -31,7 +31,12 @@ internal sealed class ConstrainedOrders(NodeSet nodes)
 
         int free = _used < MaxSets ? _used++ : Oldest();
         Clear(free);
-        _slots[free] = new Slot { Key = key, Constraints = [.. constraints], LastUse = _useCount };
+        _slots[free] = new Slot
+        {
+            Key = key,
+            Constraints = [.. constraints],
+            LastUse = _useCount,
+        };
         return null;
     }
 

@@ -46,14 +46,18 @@ internal sealed class FailureMemory(PlacementOptions options)
     // The reported times can be out of order. Then an old failure is removed a little later.
     private void RemoveOld(DateTimeOffset now)
     {
-        while (_order.TryPeek(out (NodeInfo Node, ServiceVersion Version, string TaskId, DateTimeOffset At) oldest)
-            && (oldest.At <= now - options.FailureWindow || _order.Count >= options.MaxRememberedFailures))
+        while (
+            _order.TryPeek(out (NodeInfo Node, ServiceVersion Version, string TaskId, DateTimeOffset At) oldest)
+            && (oldest.At <= now - options.FailureWindow || _order.Count >= options.MaxRememberedFailures)
+        )
         {
             _order.Dequeue();
-            if (oldest.Node.Failures!.Remove(oldest.Version, oldest.TaskId)
+            if (
+                oldest.Node.Failures!.Remove(oldest.Version, oldest.TaskId)
                 && _nodes.TryGetValue(oldest.Version, out SortedDictionary<string, NodeInfo>? nodes)
                 && nodes.Remove(oldest.Node.Id)
-                && nodes.Count == 0)
+                && nodes.Count == 0
+            )
             {
                 _nodes.Remove(oldest.Version);
             }

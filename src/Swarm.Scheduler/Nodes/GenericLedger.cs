@@ -62,13 +62,23 @@ internal sealed class GenericLedger
             {
                 // The filter accepted this number, so it fits into 64 bits: the node cannot list more.
                 long value = (long)Int128.Min(count, long.MaxValue);
-                chosen.Add(new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = value } });
+                chosen.Add(
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = value },
+                    }
+                );
                 continue;
             }
 
             foreach (string name in names.Where(n => !_names.ContainsKey((kind, n))).Take((int)Int128.Min(count, names.Count)))
             {
-                chosen.Add(new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name } });
+                chosen.Add(
+                    new GenericResource
+                    {
+                        NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name },
+                    }
+                );
             }
         }
 

@@ -116,7 +116,8 @@ public sealed class NodeInfo
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
         IsDescribed = node.Description.IsComplete();
         CountFree();
-        IsReady = (node.Status?.State ?? NodeStatus.Types.State.Unknown) == NodeStatus.Types.State.Ready
+        IsReady =
+            (node.Status?.State ?? NodeStatus.Types.State.Unknown) == NodeStatus.Types.State.Ready
             && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;
     }
 
@@ -166,7 +167,10 @@ public sealed class NodeInfo
         FreeMemoryBytes = Clamp((Node.Description?.Resources?.MemoryBytes ?? 0) - _reservedMemoryBytes);
     }
 
-    private static long Clamp(Int128 value) => value > long.MaxValue ? long.MaxValue : value < long.MinValue ? long.MinValue : (long)value;
+    private static long Clamp(Int128 value) =>
+        value > long.MaxValue ? long.MaxValue
+        : value < long.MinValue ? long.MinValue
+        : (long)value;
 }
 
 /// <summary>Keeps a sum for each key. A key whose sum is zero is removed.</summary>

@@ -9,7 +9,10 @@ internal sealed class NodeOrder
 {
     private const int MaxPart = 512;
 
-    private readonly List<List<NodeInfo>> _parts = [[]];
+    private readonly List<List<NodeInfo>> _parts =
+    [
+        [],
+    ];
 
     public int Count { get; private set; }
 
@@ -117,7 +120,9 @@ internal sealed class NodeOrder
     public NodeInfo? Before(int activeTasks, string id)
     {
         (int part, int index) = PlaceOf(activeTasks, id);
-        return index > 0 ? _parts[part][index - 1] : part > 0 ? _parts[part - 1][^1] : null;
+        return index > 0 ? _parts[part][index - 1]
+            : part > 0 ? _parts[part - 1][^1]
+            : null;
     }
 
     private static bool IsBefore(NodeInfo node, int activeTasks, string id) =>

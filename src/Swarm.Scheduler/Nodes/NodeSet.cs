@@ -60,8 +60,7 @@ public sealed class NodeSet
     /// <param name="nodeId">The id of the node.</param>
     /// <param name="node">The node.</param>
     /// <returns>False if the node does not exist.</returns>
-    public bool TryGetNode(string nodeId, [NotNullWhen(true)] out NodeInfo? node) =>
-        _nodes.TryGetValue(nodeId, out node) && node.IsKnown;
+    public bool TryGetNode(string nodeId, [NotNullWhen(true)] out NodeInfo? node) => _nodes.TryGetValue(nodeId, out node) && node.IsKnown;
 
     /// <summary>Gets whether a task uses resources of a node.</summary>
     /// <param name="taskId">The id of the task.</param>
@@ -227,10 +226,12 @@ public sealed class NodeSet
     private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
         // One restart of a program ends all tasks inside it. If the node were avoided now, all work could gather on one other node.
-        if (!TryGetNode(task.NodeId, out NodeInfo? node)
+        if (
+            !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
             || task.Status.Err == NodeShutdown.EndedTaskError
-            || TaskDemands.VersionOf(task) is not { } version)
+            || TaskDemands.VersionOf(task) is not { } version
+        )
         {
             return;
         }
@@ -243,13 +244,17 @@ public sealed class NodeSet
 
     private static bool UseSameResources(ClusterTask held, ClusterTask task) =>
         ReferenceEquals(held, task)
-        || ((ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources))
-            && (ReferenceEquals(held.AssignedGenericResources, task.AssignedGenericResources)
-                || held.AssignedGenericResources.Equals(task.AssignedGenericResources))
+        || (
+            (ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources))
+            && (
+                ReferenceEquals(held.AssignedGenericResources, task.AssignedGenericResources)
+                || held.AssignedGenericResources.Equals(task.AssignedGenericResources)
+            )
             && (ReferenceEquals(held.Endpoint, task.Endpoint) || Equals(held.Endpoint, task.Endpoint))
             && (ReferenceEquals(held.Networks, task.Networks) || held.Networks.Equals(task.Networks))
             && (ReferenceEquals(held.Volumes, task.Volumes) || held.Volumes.Equals(task.Volumes))
-            && held.ServiceId == task.ServiceId);
+            && held.ServiceId == task.ServiceId
+        );
 
     // A task that must stop keeps its resources until its work has ended.
     private NodeChange SetActive(Placed placed, bool isActive)
@@ -369,8 +374,10 @@ internal static class NodeDifference
         if (!ReferenceEquals(before, after))
         {
             kinds |= Equals(before?.Resources, after?.Resources) ? NodeChangeKinds.None : NodeChangeKinds.Capacity;
-            kinds |= SamePlugins(before?.Engine, after?.Engine) && SameVolumePlugins(before, after)
-                ? NodeChangeKinds.None : NodeChangeKinds.Plugins;
+            kinds |=
+                SamePlugins(before?.Engine, after?.Engine) && SameVolumePlugins(before, after)
+                    ? NodeChangeKinds.None
+                    : NodeChangeKinds.Plugins;
         }
 
         return SameAttributes(old, now) ? kinds : kinds | NodeChangeKinds.Attributes;

@@ -81,17 +81,20 @@ internal sealed class GroupContext
     public bool IsAvoided(NodeInfo node) => node.HasProblem || FailuresOf(node) > 0;
 
     /// <summary>Gets the avoided nodes of an order, best first.</summary>
-    public IEnumerable<NodeInfo> GetAvoided(NodeOrder order) => Nodes.Failures.NodesOf(_version)
-        .Where(static n => !n.HasProblem)
-        .Concat(Nodes.WithProblem.Values)
-        .Where(n => n.IsReady && IsAvoided(n) && order.Contains(n))
-        .OrderBy(RankOf);
+    public IEnumerable<NodeInfo> GetAvoided(NodeOrder order) =>
+        Nodes
+            .Failures.NodesOf(_version)
+            .Where(static n => !n.HasProblem)
+            .Concat(Nodes.WithProblem.Values)
+            .Where(n => n.IsReady && IsAvoided(n) && order.Contains(n))
+            .OrderBy(RankOf);
 
     public int ServiceTasksOf(NodeInfo node) => _serviceId.Length == 0 ? 0 : node.ActiveTasksOf(_serviceId);
 
-    public NodeRank RankOf(NodeInfo node) => IsBinPacked
-        ? new NodeRank(node.HasProblem, FailuresOf(node), 0, -node.ActiveTasks, node.Id)
-        : new NodeRank(node.HasProblem, FailuresOf(node), ServiceTasksOf(node), node.ActiveTasks, node.Id);
+    public NodeRank RankOf(NodeInfo node) =>
+        IsBinPacked
+            ? new NodeRank(node.HasProblem, FailuresOf(node), 0, -node.ActiveTasks, node.Id)
+            : new NodeRank(node.HasProblem, FailuresOf(node), ServiceTasksOf(node), node.ActiveTasks, node.Id);
 
     /// <summary>Gets the total of all scores of a node.</summary>
     public int ScoreOf(NodeInfo node)
@@ -103,7 +106,8 @@ internal sealed class GroupContext
             total += score is >= 0 and <= IScorePlugin.MaxScore
                 ? score * plugin.Weight
                 : throw new InvalidOperationException(
-                    $"the placement plugin {plugin.Name} returned the score {score}: return a number from 0 to {IScorePlugin.MaxScore}");
+                    $"the placement plugin {plugin.Name} returned the score {score}: return a number from 0 to {IScorePlugin.MaxScore}"
+                );
         }
 
         return total;

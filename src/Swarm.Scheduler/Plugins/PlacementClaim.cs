@@ -15,7 +15,10 @@ public static class PlacementClaim
     {
         ArgumentException.ThrowIfNullOrEmpty(kind);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name } };
+        return new GenericResource
+        {
+            NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name },
+        };
     }
 
     /// <summary>Creates a claim of a number of equal things.</summary>
@@ -27,6 +30,9 @@ public static class PlacementClaim
     {
         ArgumentException.ThrowIfNullOrEmpty(kind);
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
-        return new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        return new GenericResource
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
+        };
     }
 }

@@ -46,7 +46,8 @@ internal sealed class WaitingGroups
         group.ExplainedAt = isExplained ? _nodeChanges : -1;
         group.Places = (
             ListOf(_byRemedies, group.Failure?.Remedies ?? NodeChangeKinds.All).AddLast(group),
-            isExplained ? _byExplanation.AddLast(group) : _byExplanation.AddFirst(group));
+            isExplained ? _byExplanation.AddLast(group) : _byExplanation.AddFirst(group)
+        );
     }
 
     /// <summary>Removes a group. Does nothing if the group is not here.</summary>

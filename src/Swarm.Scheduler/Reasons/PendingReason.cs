@@ -70,18 +70,19 @@ public static class PendingReason
     /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
     /// <param name="reason">The reason.</param>
     /// <returns>The value. Null for a plugin of the host program: then the label contains the name of the plugin.</returns>
-    internal static string? ToLabelValue(PlacementReason reason) => reason switch
-    {
-        PlacementReason.NodeNotReady => "node-not-ready",
-        PlacementReason.NodeNotDescribed => "node-not-described",
-        PlacementReason.InsufficientResources => "insufficient-resources",
-        PlacementReason.MissingPlugin => "missing-plugin",
-        PlacementReason.ConstraintNotMet => "constraint-not-met",
-        PlacementReason.UnsupportedPlatform => "unsupported-platform",
-        PlacementReason.HostPortInUse => "host-port-in-use",
-        PlacementReason.MaxReplicasReached => "max-replicas-reached",
-        PlacementReason.NetworkNotReachable => "network-not-reachable",
-        PlacementReason.VolumeNotAvailable => "volume-not-available",
-        _ => null,
-    };
+    internal static string? ToLabelValue(PlacementReason reason) =>
+        reason switch
+        {
+            PlacementReason.NodeNotReady => "node-not-ready",
+            PlacementReason.NodeNotDescribed => "node-not-described",
+            PlacementReason.InsufficientResources => "insufficient-resources",
+            PlacementReason.MissingPlugin => "missing-plugin",
+            PlacementReason.ConstraintNotMet => "constraint-not-met",
+            PlacementReason.UnsupportedPlatform => "unsupported-platform",
+            PlacementReason.HostPortInUse => "host-port-in-use",
+            PlacementReason.MaxReplicasReached => "max-replicas-reached",
+            PlacementReason.NetworkNotReachable => "network-not-reachable",
+            PlacementReason.VolumeNotAvailable => "volume-not-available",
+            _ => null,
+        };
 }

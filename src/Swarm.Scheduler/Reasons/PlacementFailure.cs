@@ -13,10 +13,15 @@ public sealed class PlacementFailure
         Counts = counts;
         Remedies = counts.Count == 0 ? NodeChangeKinds.All : remedies;
         Text = counts.Count == 0 ? "no suitable node" : "no suitable node (" + string.Join("; ", counts.Select(static c => c.Text)) + ")";
-        Code = counts.Count == 0
-            ? PendingReason.NoNodes
-            : string.Join(',', counts.Select(static c => string.Create(
-                CultureInfo.InvariantCulture, $"{PendingReason.ToLabelValue(c.Reason) ?? c.Plugin}={c.Nodes}")));
+        Code =
+            counts.Count == 0
+                ? PendingReason.NoNodes
+                : string.Join(
+                    ',',
+                    counts.Select(static c =>
+                        string.Create(CultureInfo.InvariantCulture, $"{PendingReason.ToLabelValue(c.Reason) ?? c.Plugin}={c.Nodes}")
+                    )
+                );
     }
 
     /// <summary>Gets the reasons. The reason with the most nodes is first. Empty if the cluster has no nodes.</summary>

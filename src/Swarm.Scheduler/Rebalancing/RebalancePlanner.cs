@@ -49,10 +49,18 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     private void BalanceService(MovableService service, int maxMoves, DateTimeOffset now)
     {
         var tried = new HashSet<string>(StringComparer.Ordinal);
-        while (_moves.Count < maxMoves
-            && service.NodeIds.Where(id => !tried.Contains(id)).Select(Find).OfType<NodeInfo>()
-                .OrderByDescending(n => n.ActiveTasksOf(service.Id)).ThenByDescending(static n => n.ActiveTasks)
-                .ThenBy(static n => n.Id, StringComparer.Ordinal).FirstOrDefault() is { } node)
+        while (
+            _moves.Count < maxMoves
+            && service
+                .NodeIds.Where(id => !tried.Contains(id))
+                .Select(Find)
+                .OfType<NodeInfo>()
+                .OrderByDescending(n => n.ActiveTasksOf(service.Id))
+                .ThenByDescending(static n => n.ActiveTasks)
+                .ThenBy(static n => n.Id, StringComparer.Ordinal)
+                .FirstOrDefault()
+                is { } node
+        )
         {
             bool canImprove = service.Labels.Count > 0 || node.ActiveTasksOf(service.Id) > 1;
             if (!canImprove || !TryMove(service, node, isServiceOnly: true, now))
@@ -68,8 +76,10 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
         while (_moves.Count < maxMoves)
         {
             NodeInfo[] ready = [.. placer.Nodes.Nodes.Where(static n => n.IsReady)];
-            if (ready.Where(n => !tried.Contains(n.Id)).MaxBy(static n => n.ActiveTasks) is not { } fullest
-                || fullest.ActiveTasks - ready.Min(static n => n.ActiveTasks) < 2)
+            if (
+                ready.Where(n => !tried.Contains(n.Id)).MaxBy(static n => n.ActiveTasks) is not { } fullest
+                || fullest.ActiveTasks - ready.Min(static n => n.ActiveTasks) < 2
+            )
             {
                 return;
             }
@@ -83,8 +93,13 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
 
     private bool TryMoveAny(NodeInfo from, DateTimeOffset now)
     {
-        List<MovableService> services = [.. _services.Values.Where(s => s.HasTasksOn(from.Id))
-            .OrderByDescending(s => s.NewestOn(from.Id)).ThenBy(static s => s.Id, StringComparer.Ordinal)];
+        List<MovableService> services =
+        [
+            .. _services
+                .Values.Where(s => s.HasTasksOn(from.Id))
+                .OrderByDescending(s => s.NewestOn(from.Id))
+                .ThenBy(static s => s.Id, StringComparer.Ordinal),
+        ];
         return services.Exists(service => TryMove(service, from, isServiceOnly: false, now));
     }
 
@@ -99,8 +114,12 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
         placer.Nodes.Volumes.Book(old, 1);
         PlacementDecision decision = placer.Place([WithoutNode(task)], now)[0];
         placer.Nodes.Volumes.Book(old, -1);
-        if (decision.Failure is null && decision.NodeId != from.Id && Find(decision.NodeId) is { } to
-            && IsBetter(service, from, to, isServiceOnly))
+        if (
+            decision.Failure is null
+            && decision.NodeId != from.Id
+            && Find(decision.NodeId) is { } to
+            && IsBetter(service, from, to, isServiceOnly)
+        )
         {
             service.Take(from.Id);
             _moves.Add(new PlannedMove(task, to.Id));
@@ -131,7 +150,10 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     }
 
     // Compares two numbers of tasks after a move: 1 if the larger number became smaller, 0 if both were only exchanged.
-    private static int Compare(int from, int to) => to <= from ? 1 : to == from + 1 ? 0 : -1;
+    private static int Compare(int from, int to) =>
+        to <= from ? 1
+        : to == from + 1 ? 0
+        : -1;
 
     // Counts the tasks of the service on all nodes that have the same values of the first labels.
     private int CountTasks(MovableService service, NodeInfo like, int depth) =>
@@ -140,10 +162,8 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     private static bool HaveSameLabels(MovableService service, NodeInfo a, NodeInfo b, int depth) =>
         service.Labels.Take(depth).All(label => label.Of(a.Node) == label.Of(b.Node));
 
-    private static ClusterTask WithoutNode(ClusterTask task) => task
-        .WithNodeId("")
-        .WithAssignedGenericResources([])
-        .WithStatus(new ClusterTaskStatus { State = TaskState.Pending });
+    private static ClusterTask WithoutNode(ClusterTask task) =>
+        task.WithNodeId("").WithAssignedGenericResources([]).WithStatus(new ClusterTaskStatus { State = TaskState.Pending });
 
     private NodeInfo? Find(string nodeId) => placer.Nodes.TryGetNode(nodeId, out NodeInfo? node) && node.IsReady ? node : null;
 }

@@ -70,8 +70,10 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
             : null;
     }
 
-    private int CountOthers(Volume volume, string plugin) => getUsedVolumes().Concat(_own.Values.Select(static o => o.Volume))
-        .Where(v => v.Id != volume.Id && v.Spec?.Driver?.Name == plugin)
-        .DistinctBy(static v => v.Id)
-        .Count();
+    private int CountOthers(Volume volume, string plugin) =>
+        getUsedVolumes()
+            .Concat(_own.Values.Select(static o => o.Volume))
+            .Where(v => v.Id != volume.Id && v.Spec?.Driver?.Name == plugin)
+            .DistinctBy(static v => v.Id)
+            .Count();
 }

@@ -43,8 +43,12 @@ internal sealed class VolumeSet
             _byName.Remove(NameOf(volume));
         }
 
-        if (volume.Spec?.Group is { Length: > 0 } group && _byGroup.TryGetValue(group, out SortedSet<string>? members)
-            && members.Remove(id) && members.Count == 0)
+        if (
+            volume.Spec?.Group is { Length: > 0 } group
+            && _byGroup.TryGetValue(group, out SortedSet<string>? members)
+            && members.Remove(id)
+            && members.Count == 0
+        )
         {
             _byGroup.Remove(group);
         }
@@ -121,7 +125,12 @@ internal sealed class VolumeSet
 
             selection.Add(volume, request.IsReadOnly);
             string source = request.Target.Length == 0 && !IsGroup(request) ? NameOf(volume) : request.Source;
-            selected[i] = new VolumeAttachment { Id = volume.Id, Source = source, Target = request.Target };
+            selected[i] = new VolumeAttachment
+            {
+                Id = volume.Id,
+                Source = source,
+                Target = request.Target,
+            };
         }
 
         return selected;
@@ -133,7 +142,8 @@ internal sealed class VolumeSet
         {
             string id = _volumes.ContainsKey(request.Source) ? request.Source : _byName.GetValueOrDefault(request.Source, "");
             reason = _volumes.TryGetValue(id, out Volume? named)
-                ? selection.FindProblem(named, request.IsReadOnly, isShared: true) : $"volume {request.Source} does not exist";
+                ? selection.FindProblem(named, request.IsReadOnly, isShared: true)
+                : $"volume {request.Source} does not exist";
             return reason is null ? named : null;
         }
 
@@ -145,8 +155,10 @@ internal sealed class VolumeSet
             .OrderBy(selection.Contains)
             .ThenBy(v => _users.GetValueOrDefault(v.Id)?.Count ?? 0)
             .FirstOrDefault();
-        reason = best is not null ? null
-            : _byGroup.ContainsKey(group) ? $"no free volume in group {group}" : $"no volume has the group {group}";
+        reason =
+            best is not null ? null
+            : _byGroup.ContainsKey(group) ? $"no free volume in group {group}"
+            : $"no volume has the group {group}";
         return best;
     }
 

@@ -13,7 +13,8 @@ internal static class OwnAddresses
     {
         try
         {
-            return NetworkInterface.GetAllNetworkInterfaces()
+            return NetworkInterface
+                .GetAllNetworkInterfaces()
                 .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
                 .Select(static a => a.Address)
                 .Where(static a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal)

@@ -12,13 +12,14 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
     // Service discovery selects the endpoints in turn, but other requests take turns, too. So a request can get the same endpoint again.
     private const int MaxAttempts = 16;
 
-    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
-    {
-        next(builder);
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>
+        builder =>
+        {
+            next(builder);
 
-        // The handler of service discovery must come later, so that it selects an endpoint for each attempt.
-        builder.AdditionalHandlers.Insert(0, new Handler(services));
-    };
+            // The handler of service discovery must come later, so that it selects an endpoint for each attempt.
+            builder.AdditionalHandlers.Insert(0, new Handler(services));
+        };
 
     private sealed class Handler(IServiceProvider services) : DelegatingHandler
     {
@@ -43,7 +44,11 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
         }
 
         private static bool IsRefusal(HttpRequestException e) =>
-            e is { HttpRequestError: HttpRequestError.ConnectionError, InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
+            e
+                is {
+                    HttpRequestError: HttpRequestError.ConnectionError,
+                    InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused }
+                };
 
         // The host is NAME or _PORT.NAME.
         private async Task<bool> HasSeveralEndpointsAsync(string host, CancellationToken cancellationToken)

@@ -15,7 +15,8 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
     private const string LocalHost = "localhost";
 
     // Names of services contain no dots. So requests to other hosts never wait for the cluster.
-    public static bool CanBeService(string name) => SwarmNames.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
+    public static bool CanBeService(string name) =>
+        SwarmNames.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
@@ -37,7 +38,8 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
     {
         string uri = text.Contains("://", StringComparison.Ordinal) ? text : "any://" + text;
         return Uri.TryCreate(uri, UriKind.Absolute, out Uri? parsed) && parsed is { IsDefaultPort: false, Port: > 0 }
-            ? parsed.Port.ToString(CultureInfo.InvariantCulture) : null;
+            ? parsed.Port.ToString(CultureInfo.InvariantCulture)
+            : null;
     }
 }
 
@@ -46,7 +48,8 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
 /// <param name="query">The service and its port.</param>
 /// <param name="selectsScheme">Whether the caller supports several schemes, so that the endpoint must contain one of them.</param>
 internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQuery query, bool selectsScheme)
-    : IServiceEndpointProvider, IHostNameFeature
+    : IServiceEndpointProvider,
+        IHostNameFeature
 {
     private const int DefaultPort = -1;
 
@@ -85,8 +88,11 @@ internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQue
     {
         if (!selectsScheme)
         {
-            return ServiceEndpoint.Create(IPAddress.TryParse(endpoint.Host, out IPAddress? address)
-                ? new IPEndPoint(address, endpoint.Port) : new DnsEndPoint(endpoint.Host, endpoint.Port));
+            return ServiceEndpoint.Create(
+                IPAddress.TryParse(endpoint.Host, out IPAddress? address)
+                    ? new IPEndPoint(address, endpoint.Port)
+                    : new DnsEndPoint(endpoint.Host, endpoint.Port)
+            );
         }
 
         string? scheme = query.Schemes.FirstOrDefault(s => (s == Uri.UriSchemeHttps) == endpoint.IsHttps);

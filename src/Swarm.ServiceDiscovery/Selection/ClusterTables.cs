@@ -55,7 +55,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     /// <returns>Null if there is nothing new to report.</returns>
     public string? TakeProblem(string serviceId, EndpointQuery query, bool hasEndpoints)
     {
-        const string HowToReport = "C# code calls InProcessTaskContext.ReportPort, a process writes SWARM_PORTS_FILE, a container publishes its port";
+        const string HowToReport =
+            "C# code calls InProcessTaskContext.ReportPort, a process writes SWARM_PORTS_FILE, a container publishes its port";
         if (hasEndpoints && _reportedPorts.TryGetValue(serviceId, out string? port) && port == query.Port)
         {
             _reportedPorts.Remove(serviceId);
@@ -110,7 +111,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
-        IEnumerable<IStoreObject> known = typeof(T) == typeof(Node) ? _nodes.Values
+        IEnumerable<IStoreObject> known =
+            typeof(T) == typeof(Node) ? _nodes.Values
             : typeof(T) == typeof(Service) ? _services.Values
             : _tasks.Values;
         foreach (IStoreObject o in known.Where(o => !ids.Contains(o.Id)).ToList())
@@ -134,8 +136,12 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         _services[service.Id] = service;
         _serviceIds[ObjectNaming.GetName(service)] = service.Id;
         _hasListChanged |= before is null || !Equals(before.Spec?.Annotations, service.Spec?.Annotations);
-        if (before is null || !Equals(before.Endpoint, service.Endpoint) || !Equals(before.Spec?.Endpoint, service.Spec?.Endpoint)
-            || !Equals(before.Spec?.Annotations, service.Spec?.Annotations))
+        if (
+            before is null
+            || !Equals(before.Endpoint, service.Endpoint)
+            || !Equals(before.Spec?.Endpoint, service.Spec?.Endpoint)
+            || !Equals(before.Spec?.Annotations, service.Spec?.Annotations)
+        )
         {
             _changedServices.Add(service.Id);
         }
@@ -186,8 +192,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
 
     private void PutOwnNetworks(string id, ClusterTask? task)
     {
-        string[] own = task is null || task.ObservedState().IsTerminal()
-            ? [] : [.. task.Networks.Where(IsOwn).Select(static a => a.Network.Id)];
+        string[] own =
+            task is null || task.ObservedState().IsTerminal() ? [] : [.. task.Networks.Where(IsOwn).Select(static a => a.Network.Id)];
         if (own.Length > 0)
         {
             _haveAllChanged |= _ownNetworks.TryAdd(id, own);
@@ -198,7 +204,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         }
     }
 
-    private bool IsOwn(NetworkAttachment attachment) => attachment.Network is not null
+    private bool IsOwn(NetworkAttachment attachment) =>
+        attachment.Network is not null
         && attachment.Addresses.Select(NetworkObjects.ParseAddress).Any(a => a is not null && ownAddresses.Contains(a));
 
     private bool IsShared(Network network) =>

@@ -23,11 +23,15 @@ internal static class EndpointFacts
     {
         TaskStanding standing = GetStanding(after);
         return GetStanding(before) == standing
-            && (standing == TaskStanding.None
-                || (before!.NodeId == after!.NodeId
+            && (
+                standing == TaskStanding.None
+                || (
+                    before!.NodeId == after!.NodeId
                     && Equals(before.Status.PortStatus, after.Status.PortStatus)
                     && Equals(before.Endpoint, after.Endpoint)
-                    && before.Networks.Equals(after.Networks)));
+                    && before.Networks.Equals(after.Networks)
+                )
+            );
     }
 
     /// <summary>Gets whether two versions of a node lead to the same endpoints.</summary>

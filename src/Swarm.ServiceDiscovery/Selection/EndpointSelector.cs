@@ -20,7 +20,11 @@ namespace Swarm.ServiceDiscovery.Selection;
 /// <param name="isShared">Gets whether the caller can reach the addresses of a network.</param>
 /// <param name="query">The query.</param>
 internal sealed class EndpointSelector(
-    Service service, IReadOnlyDictionary<string, Node> nodes, Func<Network, bool> isShared, EndpointQuery query)
+    Service service,
+    IReadOnlyDictionary<string, Node> nodes,
+    Func<Network, bool> isShared,
+    EndpointQuery query
+)
 {
     private readonly SortedDictionary<string, SwarmEndpoint> _found = new(StringComparer.Ordinal);
     private PortConfig? _publishedEverywhere;
@@ -75,8 +79,12 @@ internal sealed class EndpointSelector(
         if (PortSelection.Select([.. ports.Where(static p => p.PublishedPort != 0)], query) is not { } published)
         {
             // Most programs do not report their port. Without networks, a process listens on its node.
-            if (ports.Count == 0 && task.Networks.Count == 0 && task.Spec?.Generic?.Kind == RuntimeNames.Process
-                && PortSelection.GetNumber(query) is { } requested)
+            if (
+                ports.Count == 0
+                && task.Networks.Count == 0
+                && task.Spec?.Generic?.Kind == RuntimeNames.Process
+                && PortSelection.GetNumber(query) is { } requested
+            )
             {
                 Add(task.Id, AdvertisedAddress.Get(node), requested, null);
             }
@@ -119,12 +127,12 @@ internal sealed class EndpointSelector(
         }
     }
 
-    private IPAddress? FindSharedAddress(ClusterTask task) => task.Networks
-        .Where(a => a.Network is not null && !a.Network.IsIngress() && isShared(a.Network))
-        .SelectMany(static a => a.Addresses)
-        .Select(NetworkObjects.ParseAddress)
-        .FirstOrDefault(static a => a is not null);
+    private IPAddress? FindSharedAddress(ClusterTask task) =>
+        task
+            .Networks.Where(a => a.Network is not null && !a.Network.IsIngress() && isShared(a.Network))
+            .SelectMany(static a => a.Addresses)
+            .Select(NetworkObjects.ParseAddress)
+            .FirstOrDefault(static a => a is not null);
 
-    private static string GetHost(Node node, PublishOptions options) =>
-        options.HostAddress?.ToString() ?? AdvertisedAddress.Get(node);
+    private static string GetHost(Node node, PublishOptions options) => options.HostAddress?.ToString() ?? AdvertisedAddress.Get(node);
 }

@@ -18,9 +18,11 @@ internal static class PortSelection
     /// <returns>The ports. For a port on the task's node, the published port is the port that the task has reported.</returns>
     public static List<PortConfig> GetPorts(Service service, ClusterTask task)
     {
-        IReadOnlyList<PortConfig> configured = task.Endpoint is { Ports.Count: > 0 } assigned ? assigned.Ports
+        IReadOnlyList<PortConfig> configured =
+            task.Endpoint is { Ports.Count: > 0 } assigned ? assigned.Ports
             : service.Endpoint is { Ports.Count: > 0 } allocated ? allocated.Ports
-            : service.Spec?.Endpoint is { } requested ? requested.Ports : [];
+            : service.Spec?.Endpoint is { } requested ? requested.Ports
+            : [];
         List<PortConfig> reported = [.. task.Status?.PortStatus?.Ports ?? []];
         var ports = new List<PortConfig>();
         var unreported = new List<PortConfig>();
@@ -53,8 +55,11 @@ internal static class PortSelection
         if (query.Port is { } name)
         {
             return ports.FirstOrDefault(p => HasName(p, name))
-                ?? (GetNumber(query) is not { } number ? null
-                    : ports.FirstOrDefault(p => p.TargetPort == number) ?? ports.FirstOrDefault(p => p.PublishedPort == number));
+                ?? (
+                    GetNumber(query) is not { } number
+                        ? null
+                        : ports.FirstOrDefault(p => p.TargetPort == number) ?? ports.FirstOrDefault(p => p.PublishedPort == number)
+                );
         }
 
         foreach (string scheme in query.Schemes)
@@ -72,7 +77,8 @@ internal static class PortSelection
     /// <returns>Null if the query has no port, or the name of a port.</returns>
     public static uint? GetNumber(EndpointQuery query) =>
         uint.TryParse(query.Port, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number is > 0 and <= ushort.MaxValue
-            ? number : null;
+            ? number
+            : null;
 
     /// <summary>Gets whether a port uses TLS, as far as its name and number show it.</summary>
     /// <returns>True for the name <c>https</c> and for port 443.</returns>
@@ -81,6 +87,7 @@ internal static class PortSelection
     private static bool HasName(PortConfig port, string name) => port.Name.Equals(name, StringComparison.OrdinalIgnoreCase);
 
     private static bool IsSame(PortConfig reported, PortConfig port) =>
-        reported.TargetPort == port.TargetPort && reported.Protocol == port.Protocol
+        reported.TargetPort == port.TargetPort
+        && reported.Protocol == port.Protocol
         && (port.PublishedPort == 0 || reported.PublishedPort == port.PublishedPort);
 }

@@ -150,7 +150,9 @@ public sealed class FeedReader : IDisposable
     private static async ValueTask<bool> AwaitAsync(TaskCompletionSource<bool> waiter, CancellationToken cancellationToken)
     {
         using CancellationTokenRegistration registration = cancellationToken.Register(
-            static (state, token) => ((TaskCompletionSource<bool>)state!).TrySetCanceled(token), waiter);
+            static (state, token) => ((TaskCompletionSource<bool>)state!).TrySetCanceled(token),
+            waiter
+        );
         return await waiter.Task;
     }
 }

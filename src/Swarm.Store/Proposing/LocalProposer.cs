@@ -49,11 +49,12 @@ public sealed class LocalProposer : IProposer, IDisposable
     public void StepDown(ulong term, string reason) => _mailbox.Post(() => StopLeading(term));
 
     /// <summary>Stops the log. It then reports no events.</summary>
-    public void Dispose() => _mailbox.Post(() =>
-    {
-        _disposed = true;
-        _timer?.Dispose();
-    });
+    public void Dispose() =>
+        _mailbox.Post(() =>
+        {
+            _disposed = true;
+            _timer?.Dispose();
+        });
 
     private void StartLeading()
     {
@@ -93,7 +94,11 @@ public sealed class LocalProposer : IProposer, IDisposable
         _listener!.StoppedLeading(term);
         _timer?.Dispose();
         _timer = _mailbox.Time.CreateTimer(
-            static state => ((LocalProposer)state!).PostStartLeading(), this, _delayAfterStepDown, Timeout.InfiniteTimeSpan);
+            static state => ((LocalProposer)state!).PostStartLeading(),
+            this,
+            _delayAfterStepDown,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     private void PostStartLeading() => _mailbox.Post(StartLeading);

@@ -10,34 +10,45 @@ internal static class ObjectKinds
     public const int Count = 10;
 
     private static readonly string[] Nouns =
-        ["node", "service", "task", "network", "cluster", "secret", "config", "resource", "extension", "volume"];
+    [
+        "node",
+        "service",
+        "task",
+        "network",
+        "cluster",
+        "secret",
+        "config",
+        "resource",
+        "extension",
+        "volume",
+    ];
 
     public static string Noun(ObjectKind kind) => Nouns[(int)kind];
 
     /// <summary>Gets the kind of a message type.</summary>
     public static ObjectKind Of<T>() => Cache<T>.Kind;
 
-    private static ObjectKind Find(Type type) => type switch
-    {
-        _ when type == typeof(Node) => ObjectKind.Node,
-        _ when type == typeof(Service) => ObjectKind.Service,
-        _ when type == typeof(ClusterTask) => ObjectKind.Task,
-        _ when type == typeof(Network) => ObjectKind.Network,
-        _ when type == typeof(Cluster) => ObjectKind.Cluster,
-        _ when type == typeof(Secret) => ObjectKind.Secret,
-        _ when type == typeof(Config) => ObjectKind.Config,
-        _ when type == typeof(Resource) => ObjectKind.Resource,
-        _ when type == typeof(Extension) => ObjectKind.Extension,
-        _ when type == typeof(Volume) => ObjectKind.Volume,
-        _ => (ObjectKind)(-1),
-    };
+    private static ObjectKind Find(Type type) =>
+        type switch
+        {
+            _ when type == typeof(Node) => ObjectKind.Node,
+            _ when type == typeof(Service) => ObjectKind.Service,
+            _ when type == typeof(ClusterTask) => ObjectKind.Task,
+            _ when type == typeof(Network) => ObjectKind.Network,
+            _ when type == typeof(Cluster) => ObjectKind.Cluster,
+            _ when type == typeof(Secret) => ObjectKind.Secret,
+            _ when type == typeof(Config) => ObjectKind.Config,
+            _ when type == typeof(Resource) => ObjectKind.Resource,
+            _ when type == typeof(Extension) => ObjectKind.Extension,
+            _ when type == typeof(Volume) => ObjectKind.Volume,
+            _ => (ObjectKind)(-1),
+        };
 
     private static class Cache<T>
     {
         private static readonly ObjectKind Found = Find(typeof(T));
 
-        public static ObjectKind Kind => Found >= 0
-            ? Found
-            : throw new ArgumentException($"{typeof(T).Name} is not one of the ten kinds of stored objects.");
+        public static ObjectKind Kind =>
+            Found >= 0 ? Found : throw new ArgumentException($"{typeof(T).Name} is not one of the ten kinds of stored objects.");
     }
 }

@@ -21,17 +21,19 @@ internal sealed class SpecSharing
     /// <param name="root">The state.</param>
     /// <param name="old">The stored version of the object. Null for a new object.</param>
     /// <param name="o">The object from the log or a snapshot.</param>
-    public IStoreObject Share(StoreRoot root, IStoreObject? old, IStoreObject o) => o switch
-    {
-        ClusterTask task => ShareTask(root, old as ClusterTask, task),
-        Node node when ShareNetworks(root, node.Attachments) is { } shared => node.WithAttachments(shared),
-        _ => o,
-    };
+    public IStoreObject Share(StoreRoot root, IStoreObject? old, IStoreObject o) =>
+        o switch
+        {
+            ClusterTask task => ShareTask(root, old as ClusterTask, task),
+            Node node when ShareNetworks(root, node.Attachments) is { } shared => node.WithAttachments(shared),
+            _ => o,
+        };
 
     private ClusterTask ShareTask(StoreRoot root, ClusterTask? old, ClusterTask read)
     {
         var service = (Service?)root.Find(ObjectKind.Service, read.ServiceId);
-        ServiceSpec? spec = service?.PreviousSpecVersion is { } previous && previous.Equals(read.SpecVersion) ? service.PreviousSpec : service?.Spec;
+        ServiceSpec? spec =
+            service?.PreviousSpecVersion is { } previous && previous.Equals(read.SpecVersion) ? service.PreviousSpec : service?.Spec;
         ClusterTask task = ShareNetworks(root, read.Networks) is { } networks ? read.WithNetworks(networks) : read.ShallowCopy();
 
         // The keys of the tables keep the ids of the first version.
@@ -51,9 +53,11 @@ internal sealed class SpecSharing
         NetworkAttachment[]? shared = null;
         for (int i = 0; i < attachments.Count; i++)
         {
-            if (attachments[i].Network is { } own
+            if (
+                attachments[i].Network is { } own
                 && Select(own, (Network?)root.Find(ObjectKind.Network, own.Id)) is var known
-                && !ReferenceEquals(own, known))
+                && !ReferenceEquals(own, known)
+            )
             {
                 shared ??= [.. attachments];
                 shared[i] = attachments[i].WithNetwork(known);

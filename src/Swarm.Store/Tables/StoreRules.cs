@@ -60,7 +60,8 @@ internal static class StoreRules
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"extension {name} is in use by resource {user.Annotations?.Name ?? user.Id}; remove its resources first");
+                $"extension {name} is in use by resource {user.Annotations?.Name ?? user.Id}; remove its resources first"
+            );
         }
     }
 
@@ -71,7 +72,8 @@ internal static class StoreRules
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"name conflicts with an existing object: {ObjectKinds.Noun(o.Kind)} {o.Name} already exists");
+                $"name conflicts with an existing object: {ObjectKinds.Noun(o.Kind)} {o.Name} already exists"
+            );
         }
     }
 
@@ -81,7 +83,8 @@ internal static class StoreRules
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"object kind is unregistered: no extension named {resource.Kind} exists; create it before its resources");
+                $"object kind is unregistered: no extension named {resource.Kind} exists; create it before its resources"
+            );
         }
     }
 }

@@ -68,9 +68,8 @@ internal sealed class TableSchema
             Named(ObjectKind.Config),
             Named(
                 ObjectKind.Resource,
-                new IndexDefinition<Resource>(
-                    static (r, keys) => keys.Add(new(Fold(r.Kind), r.Id)),
-                    static (a, b) => a.Kind == b.Kind)),
+                new IndexDefinition<Resource>(static (r, keys) => keys.Add(new(Fold(r.Kind), r.Id)), static (a, b) => a.Kind == b.Kind)
+            ),
             Named(ObjectKind.Extension),
             Named(ObjectKind.Volume),
         ];
@@ -80,23 +79,27 @@ internal sealed class TableSchema
     private static TableSchema Named(ObjectKind kind, params IndexDefinition[] more) =>
         new(kind, uniqueNames: true, [NameIndex(), .. more]);
 
-    private static IndexDefinition<IStoreObject> NameIndex() => new(
-        static (o, keys) => keys.Add(new(Fold(o.Name), o.Id)),
-        static (a, b) => string.Equals(a.Name, b.Name, StringComparison.Ordinal));
+    private static IndexDefinition<IStoreObject> NameIndex() =>
+        new(
+            static (o, keys) => keys.Add(new(Fold(o.Name), o.Id)),
+            static (a, b) => string.Equals(a.Name, b.Name, StringComparison.Ordinal)
+        );
 
-    private static TableSchema Nodes() => new(
-        ObjectKind.Node,
-        uniqueNames: false,
-        new IndexDefinition<Node>(
-            static (n, keys) => keys.Add(new(Fold(ObjectNaming.GetName(n)), n.Id)),
-            static (a, b) => ObjectNaming.GetName(a) == ObjectNaming.GetName(b)),
-        new IndexDefinition<Node>(
-            static (n, keys) => keys.Add(new("", "", (ulong)n.Role, n.Id)),
-            static (a, b) => a.Role == b.Role),
-        new IndexDefinition<Node>(
-            static (n, keys) => keys.Add(new("", "", (ulong)(n.Spec?.Membership ?? 0), n.Id)),
-            static (a, b) => a.Spec?.Membership == b.Spec?.Membership),
-        new IndexDefinition<Node>(AddHostname, static (a, b) => ReferenceEquals(a.Description, b.Description)));
+    private static TableSchema Nodes() =>
+        new(
+            ObjectKind.Node,
+            uniqueNames: false,
+            new IndexDefinition<Node>(
+                static (n, keys) => keys.Add(new(Fold(ObjectNaming.GetName(n)), n.Id)),
+                static (a, b) => ObjectNaming.GetName(a) == ObjectNaming.GetName(b)
+            ),
+            new IndexDefinition<Node>(static (n, keys) => keys.Add(new("", "", (ulong)n.Role, n.Id)), static (a, b) => a.Role == b.Role),
+            new IndexDefinition<Node>(
+                static (n, keys) => keys.Add(new("", "", (ulong)(n.Spec?.Membership ?? 0), n.Id)),
+                static (a, b) => a.Spec?.Membership == b.Spec?.Membership
+            ),
+            new IndexDefinition<Node>(AddHostname, static (a, b) => ReferenceEquals(a.Description, b.Description))
+        );
 
     private static void AddHostname(Node node, List<IndexKey> keys)
     {
@@ -110,49 +113,57 @@ internal sealed class TableSchema
         }
     }
 
-    private static TableSchema Services() => Named(
-        ObjectKind.Service,
-        new IndexDefinition<Service>(
-            static (s, keys) =>
-            {
-                AddNetworks(s.Spec?.Task?.Networks, s.Id, keys);
-#pragma warning disable CS0612 // Old clients still set this field.
-                AddNetworks(s.Spec?.Networks, s.Id, keys);
-#pragma warning restore CS0612
-            },
-            static (a, b) => ReferenceEquals(a.Spec, b.Spec)),
-        new IndexDefinition<Service>(
-            static (s, keys) => AddReferences(s.Spec?.Task, ResourceType.Secret, s.Id, keys),
-            static (a, b) => ReferenceEquals(a.Spec, b.Spec)),
-        new IndexDefinition<Service>(
-            static (s, keys) => AddReferences(s.Spec?.Task, ResourceType.Config, s.Id, keys),
-            static (a, b) => ReferenceEquals(a.Spec, b.Spec)),
-        new IndexDefinition<Service>(
-            static (s, keys) =>
-            {
-                AddPorts(s.Spec?.Endpoint?.Ports, s.Id, keys);
-                AddPorts(s.Endpoint?.Ports, s.Id, keys);
-            },
-            static (a, b) => ReferenceEquals(a.Spec, b.Spec) && ReferenceEquals(a.Endpoint, b.Endpoint)));
-
-    private static TableSchema Tasks() => new(
-        ObjectKind.Task,
-        uniqueNames: false,
-        new IndexDefinition<ClusterTask>(
-            static (_, _) => { },
-            static (_, _) => true),
-        new IndexDefinition<ClusterTask>(
-            static (t, keys) => keys.Add(new(t.ServiceId, "", t.Slot, t.Id)),
-            static (a, b) => a.ServiceId == b.ServiceId && a.Slot == b.Slot),
-        new IndexDefinition<ClusterTask>(
-            static (t, keys) =>
-            {
-                if (t.NodeId.Length > 0)
+    private static TableSchema Services() =>
+        Named(
+            ObjectKind.Service,
+            new IndexDefinition<Service>(
+                static (s, keys) =>
                 {
-                    keys.Add(new(t.NodeId, t.ServiceId, 0, t.Id));
-                }
-            },
-            static (a, b) => a.NodeId == b.NodeId && a.ServiceId == b.ServiceId));
+                    AddNetworks(s.Spec?.Task?.Networks, s.Id, keys);
+#pragma warning disable CS0612 // Old clients still set this field.
+                    AddNetworks(s.Spec?.Networks, s.Id, keys);
+#pragma warning restore CS0612
+                },
+                static (a, b) => ReferenceEquals(a.Spec, b.Spec)
+            ),
+            new IndexDefinition<Service>(
+                static (s, keys) => AddReferences(s.Spec?.Task, ResourceType.Secret, s.Id, keys),
+                static (a, b) => ReferenceEquals(a.Spec, b.Spec)
+            ),
+            new IndexDefinition<Service>(
+                static (s, keys) => AddReferences(s.Spec?.Task, ResourceType.Config, s.Id, keys),
+                static (a, b) => ReferenceEquals(a.Spec, b.Spec)
+            ),
+            new IndexDefinition<Service>(
+                static (s, keys) =>
+                {
+                    AddPorts(s.Spec?.Endpoint?.Ports, s.Id, keys);
+                    AddPorts(s.Endpoint?.Ports, s.Id, keys);
+                },
+                static (a, b) => ReferenceEquals(a.Spec, b.Spec) && ReferenceEquals(a.Endpoint, b.Endpoint)
+            )
+        );
+
+    private static TableSchema Tasks() =>
+        new(
+            ObjectKind.Task,
+            uniqueNames: false,
+            new IndexDefinition<ClusterTask>(static (_, _) => { }, static (_, _) => true),
+            new IndexDefinition<ClusterTask>(
+                static (t, keys) => keys.Add(new(t.ServiceId, "", t.Slot, t.Id)),
+                static (a, b) => a.ServiceId == b.ServiceId && a.Slot == b.Slot
+            ),
+            new IndexDefinition<ClusterTask>(
+                static (t, keys) =>
+                {
+                    if (t.NodeId.Length > 0)
+                    {
+                        keys.Add(new(t.NodeId, t.ServiceId, 0, t.Id));
+                    }
+                },
+                static (a, b) => a.NodeId == b.NodeId && a.ServiceId == b.ServiceId
+            )
+        );
 
     // These methods run for each write of a service. They use plain loops, because foreach creates an object for each list of a message.
     private static void AddNetworks(RepeatedField<NetworkAttachmentConfig>? networks, string id, List<IndexKey> keys)

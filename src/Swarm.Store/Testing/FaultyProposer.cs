@@ -45,7 +45,11 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         _random = new(seed);
         _faultyTermsLeft = _options.FaultyTerms;
         _timer = mailbox.Time.CreateTimer(
-            static state => ((FaultyProposer)state!).PostRunDue(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((FaultyProposer)state!).PostRunDue(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     /// <summary>Gets the number of leadership terms that have ended.</summary>
@@ -70,13 +74,14 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         _mailbox.Post(() => Append(proposal));
     }
 
-    public void StepDown(ulong term, string reason) => _mailbox.Post(() =>
-    {
-        if (term == _term)
+    public void StepDown(ulong term, string reason) =>
+        _mailbox.Post(() =>
         {
-            StopLeading();
-        }
-    });
+            if (term == _term)
+            {
+                StopLeading();
+            }
+        });
 
     /// <summary>Ends the current leadership term immediately, as if another manager was elected.</summary>
     public void LoseLeadership() => _mailbox.Post(StopLeading);

@@ -31,8 +31,7 @@ internal readonly record struct IdKey : ITreeKey<IdKey>
     /// <summary>Gets the last characters as a number. An index that contains this number has the order of the table.</summary>
     public ulong End => _end;
 
-    public static int Compare(in IdKey a, in IdKey b) =>
-        a._end != b._end ? a._end.CompareTo(b._end) : string.CompareOrdinal(a.Id, b.Id);
+    public static int Compare(in IdKey a, in IdKey b) => a._end != b._end ? a._end.CompareTo(b._end) : string.CompareOrdinal(a.Id, b.Id);
 
     // Ids contain only ASCII characters, so each character needs one byte. The number has the same order as the text.
     private static ulong EndOf(string id)
@@ -54,9 +53,7 @@ internal readonly record struct IdKey : ITreeKey<IdKey>
 internal readonly record struct IndexKey(string First, string Second, ulong Number, string Id) : ITreeKey<IndexKey>
 {
     public IndexKey(string first, string id)
-        : this(first, "", 0, id)
-    {
-    }
+        : this(first, "", 0, id) { }
 
     public static int Compare(in IndexKey a, in IndexKey b)
     {

@@ -100,7 +100,8 @@ internal sealed class ChangeRecorder
     {
         switch (before.Action, change.Action)
         {
-            case (ChangeAction.Create or ChangeAction.Update, ChangeAction.Update) when StoreRules.HasSameUniqueKey(before.New!, change.New!):
+            case (ChangeAction.Create or ChangeAction.Update, ChangeAction.Update)
+                when StoreRules.HasSameUniqueKey(before.New!, change.New!):
                 _changes[at] = before with { New = change.New };
                 return true;
 

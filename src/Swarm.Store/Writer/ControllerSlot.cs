@@ -187,7 +187,9 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
             _skipped[(subject.Kind, subject.Id)] = version;
             _session.ReportError(
-                $"controller {Name} cannot process {subject.Kind} {subject.Id} and skips it until it changes: {error.Message}", error);
+                $"controller {Name} cannot process {subject.Kind} {subject.Id} and skips it until it changes: {error.Message}",
+                error
+            );
         }
 
         return true;

@@ -60,21 +60,24 @@ internal static class EntryActions
         return action;
     }
 
-    public static IStoreObject Target(StoreAction action) => action.TargetCase switch
-    {
-        StoreAction.TargetOneofCase.Node => action.Node,
-        StoreAction.TargetOneofCase.Service => action.Service,
-        StoreAction.TargetOneofCase.Task => action.Task,
-        StoreAction.TargetOneofCase.Network => action.Network,
-        StoreAction.TargetOneofCase.Cluster => action.Cluster,
-        StoreAction.TargetOneofCase.Secret => action.Secret,
-        StoreAction.TargetOneofCase.Config => action.Config,
-        StoreAction.TargetOneofCase.Resource => action.Resource,
-        StoreAction.TargetOneofCase.Extension => action.Extension,
-        StoreAction.TargetOneofCase.Volume => action.Volume,
-        _ => throw new SwarmException(
-            SwarmErrorCode.InvalidArgument, "unknown store action: this version does not support the kind of its object"),
-    };
+    public static IStoreObject Target(StoreAction action) =>
+        action.TargetCase switch
+        {
+            StoreAction.TargetOneofCase.Node => action.Node,
+            StoreAction.TargetOneofCase.Service => action.Service,
+            StoreAction.TargetOneofCase.Task => action.Task,
+            StoreAction.TargetOneofCase.Network => action.Network,
+            StoreAction.TargetOneofCase.Cluster => action.Cluster,
+            StoreAction.TargetOneofCase.Secret => action.Secret,
+            StoreAction.TargetOneofCase.Config => action.Config,
+            StoreAction.TargetOneofCase.Resource => action.Resource,
+            StoreAction.TargetOneofCase.Extension => action.Extension,
+            StoreAction.TargetOneofCase.Volume => action.Volume,
+            _ => throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "unknown store action: this version does not support the kind of its object"
+            ),
+        };
 
     /// <summary>Gets the size of the action of a change within an entry, in bytes. Does not create the action.</summary>
     public static int SizeInEntry(in StoreChange change, SharedTaskFields shared)

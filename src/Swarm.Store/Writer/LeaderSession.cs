@@ -167,7 +167,8 @@ internal sealed class LeaderSession
                 _head.RollBackUpdate();
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"the change has {bytes} bytes, but a log entry can have only {Options.MaxEntryBytes} bytes; make the change smaller");
+                    $"the change has {bytes} bytes, but a log entry can have only {Options.MaxEntryBytes} bytes; make the change smaller"
+                );
             }
 
             if (bytes + _entry.Bytes <= Options.MaxEntryBytes)
@@ -401,4 +402,8 @@ internal sealed class LeaderSession
 
 /// <summary>The data that all leader sessions of a writer share.</summary>
 internal sealed record LeaderSessionContext(
-    List<WriterOutput> Outputs, CoreCounters Counters, MutationGuard? Guard, IControllerObserver Observer);
+    List<WriterOutput> Outputs,
+    CoreCounters Counters,
+    MutationGuard? Guard,
+    IControllerObserver Observer
+);

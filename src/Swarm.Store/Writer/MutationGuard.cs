@@ -48,7 +48,8 @@ internal sealed class MutationGuard
             {
                 throw new StoreInvariantException(
                     $"The stored {ObjectKinds.Noun(o.Kind)} {o.Id} was modified. "
-                    + "Do not modify stored objects: create copies with the With… methods.");
+                        + "Do not modify stored objects: create copies with the With… methods."
+                );
             }
         }
         else

@@ -47,7 +47,12 @@ internal sealed class PendingEntry(ulong index, StoreRoot before)
             {
                 _joinable ??= new(StringComparer.Ordinal);
                 ref (int At, int Bytes) last = ref CollectionsMarshal.GetValueRefOrAddDefault(_joinable, current.Id, out bool exists);
-                if (exists && change.Old is { } old && ReferenceEquals(Changes[last.At].New, old) && StoreRules.HasSameUniqueKey(old, current))
+                if (
+                    exists
+                    && change.Old is { } old
+                    && ReferenceEquals(Changes[last.At].New, old)
+                    && StoreRules.HasSameUniqueKey(old, current)
+                )
                 {
                     Changes[last.At] = Changes[last.At] with { New = current };
                     Bytes -= last.Bytes;

@@ -17,9 +17,10 @@ internal sealed class SharedTaskFields
     private int _bytes;
 
     /// <summary>Gets the size of a message, in bytes.</summary>
-    public int SizeOf(IMessage message) => message is ClusterTask task && Split(task) is ({ } own, { } spec, { } labels)
-        ? own.CalculateSize() + EntryActions.SizeOfField(spec.Length) + EntryActions.SizeOfField(labels.Length)
-        : message.CalculateSize();
+    public int SizeOf(IMessage message) =>
+        message is ClusterTask task && Split(task) is ({ } own, { } spec, { } labels)
+            ? own.CalculateSize() + EntryActions.SizeOfField(spec.Length) + EntryActions.SizeOfField(labels.Length)
+            : message.CalculateSize();
 
     /// <summary>Gets a copy of a task without the shared fields, and the bytes of these fields. Null if they are missing or small.</summary>
     public (ClusterTask Own, byte[] Spec, byte[] ServiceAnnotations)? Split(ClusterTask task)

@@ -207,9 +207,8 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         _changes.Add(new(action, old, @new));
     }
 
-    private StoreTransaction EnsureRunning() => _running
-        ? this
-        : throw new InvalidOperationException("No transaction is running. Use TryUpdate or SubmitAsync to write.");
+    private StoreTransaction EnsureRunning() =>
+        _running ? this : throw new InvalidOperationException("No transaction is running. Use TryUpdate or SubmitAsync to write.");
 }
 
 /// <summary>Creates the ids of new objects. The ids end with ascending numbers: see <see cref="Trees.IdKey"/>.</summary>

@@ -29,7 +29,10 @@ internal abstract class WriterCommand(string name)
 /// <param name="execute">Runs on Head. Null for an entry that does not belong to the store.</param>
 /// <param name="createResult">Creates the result. The return value of <paramref name="execute"/> replaces it.</param>
 internal sealed class WriterCommand<T>(
-    string name, Func<IStoreTransaction, Func<IStoreReader, T>>? execute, Func<IStoreReader, T>? createResult = null) : WriterCommand(name)
+    string name,
+    Func<IStoreTransaction, Func<IStoreReader, T>>? execute,
+    Func<IStoreReader, T>? createResult = null
+) : WriterCommand(name)
 {
     private readonly TaskCompletionSource<T> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Func<IStoreReader, T>? _createResult = createResult;
@@ -73,23 +76,24 @@ internal sealed class WriterCommand<T>(
 /// <param name="HasWrites">Whether the entry contains writes of the command.</param>
 internal readonly record struct PendingReply(WriterCommand Command, Exception? Rejection, bool HasWrites)
 {
-    public static SwarmException NotLeader() => new(
-        SwarmErrorCode.NotLeader,
-        "this manager is not the leader and has changed nothing; try again");
+    public static SwarmException NotLeader() =>
+        new(SwarmErrorCode.NotLeader, "this manager is not the leader and has changed nothing; try again");
 
     /// <summary>Creates the reply after the entry has committed.</summary>
-    public WriterOutput OnCommitted(StoreView committed) => Rejection is null
-        ? new WriterOutput.Reply(Command, committed, null)
-        : new WriterOutput.Reply(Command, null, Rejection);
+    public WriterOutput OnCommitted(StoreView committed) =>
+        Rejection is null ? new WriterOutput.Reply(Command, committed, null) : new WriterOutput.Reply(Command, null, Rejection);
 
     /// <summary>Creates the reply if the leadership term ended before the entry committed.</summary>
     /// <param name="proposed">Whether the entry was proposed.</param>
-    public WriterOutput OnLeadershipLost(bool proposed) => new WriterOutput.Reply(
-        Command,
-        null,
-        proposed && HasWrites
-            ? new SwarmException(
-                SwarmErrorCode.OutcomeUnknown,
-                "leadership ended while the change was in flight; check whether the change was applied before you try again")
-            : NotLeader());
+    public WriterOutput OnLeadershipLost(bool proposed) =>
+        new WriterOutput.Reply(
+            Command,
+            null,
+            proposed && HasWrites
+                ? new SwarmException(
+                    SwarmErrorCode.OutcomeUnknown,
+                    "leadership ended while the change was in flight; check whether the change was applied before you try again"
+                )
+                : NotLeader()
+        );
 }

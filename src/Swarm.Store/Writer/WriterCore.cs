@@ -27,7 +27,12 @@ internal sealed class WriterCore
     private bool _drainRequested;
 
     public WriterCore(
-        StoreWriterOptions options, IReadOnlyList<Func<IController>> controllers, ulong seed, StoreView start, IControllerObserver observer)
+        StoreWriterOptions options,
+        IReadOnlyList<Func<IController>> controllers,
+        ulong seed,
+        StoreView start,
+        IControllerObserver observer
+    )
     {
         _options = options;
         _controllers = controllers;
@@ -46,8 +51,8 @@ internal sealed class WriterCore
 
     public DateTimeOffset? NextTimer => _session?.NextTimer;
 
-    public WriterCounters Counters => _counters.ToPublic(
-        _queue.Count == 0 && _pendingTerm is null && (_session?.IsIdle ?? true) && Outputs.Count == 0);
+    public WriterCounters Counters =>
+        _counters.ToPublic(_queue.Count == 0 && _pendingTerm is null && (_session?.IsIdle ?? true) && Outputs.Count == 0);
 
     public bool HasWork(DateTimeOffset now) => _session?.HasWork(_queue.Count > 0, now) ?? false;
 
@@ -64,8 +69,10 @@ internal sealed class WriterCore
         }
         else if (_queue.Count >= _options.MaxQueuedCommands)
         {
-            Reject(command, new(
-                SwarmErrorCode.ResourceExhausted, $"the writer's queue is full with {_queue.Count} commands; try again later"));
+            Reject(
+                command,
+                new(SwarmErrorCode.ResourceExhausted, $"the writer's queue is full with {_queue.Count} commands; try again later")
+            );
         }
         else
         {
@@ -96,7 +103,8 @@ internal sealed class WriterCore
         if (index != Committed.Index + 1)
         {
             throw new InvalidOperationException(
-                $"The log reported entry {index} after entry {Committed.Index}; it must report each entry once, in order.");
+                $"The log reported entry {index} after entry {Committed.Index}; it must report each entry once, in order."
+            );
         }
 
         _counters.EntriesCommitted++;
@@ -346,17 +354,18 @@ internal sealed class CoreCounters
         }
     }
 
-    public WriterCounters ToPublic(bool isIdle) => new()
-    {
-        Turns = Turns,
-        CommandsAccepted = CommandsAccepted,
-        CommandsRejected = CommandsRejected,
-        CommandWrites = CommandWrites,
-        EntriesProposed = EntriesProposed,
-        EntriesCommitted = EntriesCommitted,
-        EntriesRejected = EntriesRejected,
-        Errors = Errors,
-        ControllerWrites = _publicControllerWrites ??= new(_controllerWrites, StringComparer.Ordinal),
-        IsIdle = isIdle,
-    };
+    public WriterCounters ToPublic(bool isIdle) =>
+        new()
+        {
+            Turns = Turns,
+            CommandsAccepted = CommandsAccepted,
+            CommandsRejected = CommandsRejected,
+            CommandWrites = CommandWrites,
+            EntriesProposed = EntriesProposed,
+            EntriesCommitted = EntriesCommitted,
+            EntriesRejected = EntriesRejected,
+            Errors = Errors,
+            ControllerWrites = _publicControllerWrites ??= new(_controllerWrites, StringComparer.Ordinal),
+            IsIdle = isIdle,
+        };
 }

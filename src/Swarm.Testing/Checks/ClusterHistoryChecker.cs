@@ -77,10 +77,12 @@ public sealed class ClusterHistoryChecker : IDisposable
         ulong version = response.Meta.Version.Index;
         Require(
             _services.TryGetValue((response.Id, version), out Service? committed),
-            $"a response contained service {response.Id} at version {version}, which was never committed");
+            $"a response contained service {response.Id} at version {version}, which was never committed"
+        );
         Require(
             response.Equals(committed),
-            $"a response contained service {response.Id} at version {version} with a different content than the committed service");
+            $"a response contained service {response.Id} at version {version} with a different content than the committed service"
+        );
     }
 
     /// <inheritdoc/>
@@ -100,7 +102,8 @@ public sealed class ClusterHistoryChecker : IDisposable
         {
             Require(
                 created.Meta!.Version.Index == item.Index && (change.Old?.Meta?.Version.Index ?? 0) <= item.Index,
-                $"index {item.Index}: {created.Kind} {created.Id} has version {created.Meta.Version.Index}");
+                $"index {item.Index}: {created.Kind} {created.Id} has version {created.Meta.Version.Index}"
+            );
         }
 
         switch (change.New)
@@ -124,8 +127,10 @@ public sealed class ClusterHistoryChecker : IDisposable
     // A service can change its order while two tasks run. So it keeps the exception.
     private void StoreOrder(Service service)
     {
-        if (service.Spec?.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
-            || service.Spec?.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst)
+        if (
+            service.Spec?.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+            || service.Spec?.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+        )
         {
             _startFirst.Add(service.Id);
         }
@@ -145,18 +150,24 @@ public sealed class ClusterHistoryChecker : IDisposable
     private static void CheckStep(ulong index, ClusterTask before, ClusterTask after)
     {
         string name = $"index {index}: task {after.Id}";
-        Require(after.ObservedState() >= before.ObservedState(), $"{name} went back from {before.ObservedState()} to {after.ObservedState()}");
+        Require(
+            after.ObservedState() >= before.ObservedState(),
+            $"{name} went back from {before.ObservedState()} to {after.ObservedState()}"
+        );
 
         // If a node was DOWN and returns, its tasks can continue.
-        bool continues = before.DesiredState == TaskState.Shutdown && before.Annotations?.Labels.ContainsKey("swarm.ext.v1.stopped-while-down") == true;
+        bool continues =
+            before.DesiredState == TaskState.Shutdown && before.Annotations?.Labels.ContainsKey("swarm.ext.v1.stopped-while-down") == true;
         Require(
             continues || after.DesiredState >= before.DesiredState,
-            $"{name}: the desired state went back from {before.DesiredState} to {after.DesiredState}");
+            $"{name}: the desired state went back from {before.DesiredState} to {after.DesiredState}"
+        );
         Require(after.ServiceId == before.ServiceId && after.Slot == before.Slot, $"{name} moved from slot {before.Slot} to {after.Slot}");
         Require(before.NodeId.Length == 0 || after.NodeId == before.NodeId, $"{name} moved from node {before.NodeId} to {after.NodeId}");
         Require(
             after.ObservedState() < TaskState.Assigned || after.ObservedState().IsTerminal() || after.NodeId.Length > 0,
-            $"{name} is {after.ObservedState()} but has no node");
+            $"{name} is {after.ObservedState()} but has no node"
+        );
     }
 
     private void CheckSlot(FeedItem item, ClusterTask task)
@@ -172,7 +183,8 @@ public sealed class ClusterHistoryChecker : IDisposable
             int onNode = item.View.TasksByServiceAndNode(task.ServiceId, task.NodeId).Count(t => t.Slot == 0 && ShouldRunWith(task, t));
             Require(
                 onNode <= max,
-                $"index {item.Index}: node {task.NodeId} has {onNode} tasks of the global service {task.ServiceId} that should run");
+                $"index {item.Index}: node {task.NodeId} has {onNode} tasks of the global service {task.ServiceId} that should run"
+            );
             return;
         }
 

@@ -23,8 +23,11 @@ public static class ClusterInvariants
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(workload);
-        var ignored = state.All<Node>().Where(static n => n.Status?.State == NodeStatus.Types.State.Down)
-            .Select(static n => n.Id).ToHashSet(StringComparer.Ordinal);
+        var ignored = state
+            .All<Node>()
+            .Where(static n => n.Status?.State == NodeStatus.Types.State.Down)
+            .Select(static n => n.Id)
+            .ToHashSet(StringComparer.Ordinal);
         int desired = 0;
         foreach (Service service in state.All<Service>())
         {
@@ -38,8 +41,14 @@ public static class ClusterInvariants
                 continue;
             }
 
-            ClusterTask[] running = [.. state.TasksByService(service.Id).Where(t => t.DesiredState == TaskState.Running
-                && t.ObservedState() == TaskState.Running && !ignored.Contains(t.NodeId))];
+            ClusterTask[] running =
+            [
+                .. state
+                    .TasksByService(service.Id)
+                    .Where(t =>
+                        t.DesiredState == TaskState.Running && t.ObservedState() == TaskState.Running && !ignored.Contains(t.NodeId)
+                    ),
+            ];
             int expected = DesiredTaskCount(state, service);
             if (running.Length != expected)
             {
@@ -54,14 +63,18 @@ public static class ClusterInvariants
             desired += TestWorkload.IsRunBy(service) ? expected : 0;
         }
 
-        ClusterTask? stopping = state.All<ClusterTask>().FirstOrDefault(
-            t => t.DesiredState > TaskState.Complete && !t.ObservedState().IsTerminal() && !ignored.Contains(t.NodeId));
+        ClusterTask? stopping = state
+            .All<ClusterTask>()
+            .FirstOrDefault(t => t.DesiredState > TaskState.Complete && !t.ObservedState().IsTerminal() && !ignored.Contains(t.NodeId));
         if (stopping is not null)
         {
             return $"task {TaskNaming.Name(stopping)} should stop but is {stopping.ObservedState()}";
         }
 
-        RunningTask[] real = [.. workload.Running.Where(r => state.Get<ClusterTask>(r.TaskId) is not { } task || !ignored.Contains(task.NodeId))];
+        RunningTask[] real =
+        [
+            .. workload.Running.Where(r => state.Get<ClusterTask>(r.TaskId) is not { } task || !ignored.Contains(task.NodeId)),
+        ];
         if (real.Length != desired)
         {
             return $"{real.Length} tasks really run, but {desired} should run";
@@ -72,9 +85,11 @@ public static class ClusterInvariants
     }
 
     /// <summary>Gets the reason why the first service does not run, for example the error of its task. Empty if no service has one.</summary>
-    internal static string FindReason(StoreView state) => state.All<Service>()
-        .Select(service => ServiceProgress.Of(service, [.. state.TasksByService(service.Id)]).Reason)
-        .FirstOrDefault(static reason => reason.Length > 0, "");
+    internal static string FindReason(StoreView state) =>
+        state
+            .All<Service>()
+            .Select(service => ServiceProgress.Of(service, [.. state.TasksByService(service.Id)]).Reason)
+            .FirstOrDefault(static reason => reason.Length > 0, "");
 
     /// <summary>Gets the number of tasks that a service should have now.</summary>
     /// <param name="state">The committed state.</param>
@@ -86,6 +101,8 @@ public static class ClusterInvariants
         ArgumentNullException.ThrowIfNull(service);
         return service.Spec.Replicated is { } replicated
             ? checked((int)replicated.Replicas)
-            : state.All<Node>().Count(n => n.Status?.State == NodeStatus.Types.State.Ready && n.Spec.Availability == NodeSpec.Types.Availability.Active);
+            : state
+                .All<Node>()
+                .Count(n => n.Status?.State == NodeStatus.Types.State.Ready && n.Spec.Availability == NodeSpec.Types.Availability.Active);
     }
 }

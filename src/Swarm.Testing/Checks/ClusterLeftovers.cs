@@ -26,10 +26,15 @@ public static class ClusterLeftovers
         ArgumentNullException.ThrowIfNull(state);
         long limit = state.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration?.TaskHistoryRetentionLimit
             ?? SwarmDefaults.TaskHistoryRetentionLimit;
-        foreach (IGrouping<string, ClusterTask> tasks in state.All<ClusterTask>()
-            .Where(static t => t.ServiceId.Length > 0).GroupBy(static t => t.ServiceId, StringComparer.Ordinal))
+        foreach (
+            IGrouping<string, ClusterTask> tasks in state
+                .All<ClusterTask>()
+                .Where(static t => t.ServiceId.Length > 0)
+                .GroupBy(static t => t.ServiceId, StringComparer.Ordinal)
+        )
         {
-            string? found = state.Get<Service>(tasks.Key) is not { } service ? FindTaskWithoutService(tasks)
+            string? found =
+                state.Get<Service>(tasks.Key) is not { } service ? FindTaskWithoutService(tasks)
                 : limit < 0 ? null
                 : service.IsJob() ? FindOldRun(service, tasks, limit)
                 : FindOldTask(service, tasks, limit);
@@ -54,8 +59,11 @@ public static class ClusterLeftovers
         // The managers need the history to count the restart attempts.
         ulong attempts = service.Spec.Task?.Restart?.MaxAttempts ?? 0;
         ulong keep = attempts > 0 ? attempts + 1 : (ulong)Math.Max(limit, 1);
-        foreach (IGrouping<(ulong, string), ClusterTask> slot in tasks
-            .Where(static t => t.DesiredState < TaskState.Remove).GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : "")))
+        foreach (
+            IGrouping<(ulong, string), ClusterTask> slot in tasks
+                .Where(static t => t.DesiredState < TaskState.Remove)
+                .GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : ""))
+        )
         {
             // The newest task always stays. Tasks that have not stopped cannot be deleted.
             int stopped = slot.Count(static t => t.DesiredState > TaskState.Running && HasStopped(t));
@@ -79,8 +87,11 @@ public static class ClusterLeftovers
 
     private static string? FindOldSpec(IStoreReader state)
     {
-        foreach (IGrouping<string, Resource> revisions in state.ResourcesByKind(ServiceRevisions.Kind)
-            .GroupBy(static r => ServiceRevisions.GetServiceId(r) ?? "", StringComparer.Ordinal))
+        foreach (
+            IGrouping<string, Resource> revisions in state
+                .ResourcesByKind(ServiceRevisions.Kind)
+                .GroupBy(static r => ServiceRevisions.GetServiceId(r) ?? "", StringComparer.Ordinal)
+        )
         {
             if (state.Get<Service>(revisions.Key) is null)
             {

@@ -81,7 +81,8 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
                     $"The cluster was not idle within {IdleTimeout.TotalMinutes} min of real time. The work of a mailbox is blocked, threw "
                         + "an exception, or never ends. The mailboxes with the most work items since the last idle moment: "
                         + $"{mailboxes.DescribeWork()}.",
-                    e);
+                    e
+                );
             }
         }
     }

@@ -38,11 +38,14 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     {
         lock (_lock)
         {
-            return string.Join(", ", _work
-                .OrderByDescending(static work => work.Value.Unfinished)
-                .ThenByDescending(static work => work.Value.Finished)
-                .Take(MaxDescribed)
-                .Select(static work => $"{work.Key} ({work.Value.Unfinished} unfinished, {work.Value.Finished} finished)"));
+            return string.Join(
+                ", ",
+                _work
+                    .OrderByDescending(static work => work.Value.Unfinished)
+                    .ThenByDescending(static work => work.Value.Finished)
+                    .Take(MaxDescribed)
+                    .Select(static work => $"{work.Key} ({work.Value.Unfinished} unfinished, {work.Value.Finished} finished)")
+            );
         }
     }
 

@@ -24,9 +24,9 @@ internal sealed class TestNodeProgram : IAsyncDisposable
     public TestNodeProgram(SwarmNodeOptions options, SwarmNodeDependencies dependencies, Action<ISwarmBuilder> configure)
     {
         var services = new ServiceCollection();
-        services.AddLogging(logging => logging
-            .AddProvider(new TestLoggerProvider(dependencies.Loggers))
-            .AddFilter<TestLoggerProvider>(static _ => true));
+        services.AddLogging(logging =>
+            logging.AddProvider(new TestLoggerProvider(dependencies.Loggers)).AddFilter<TestLoggerProvider>(static _ => true)
+        );
         services.AddSingleton<ApplicationLifetime>();
         services.AddSingleton<IHostApplicationLifetime>(static provider => provider.GetRequiredService<ApplicationLifetime>());
         services.AddSingleton(dependencies.Mailboxes);
@@ -41,13 +41,15 @@ internal sealed class TestNodeProgram : IAsyncDisposable
             services.AddSingleton(executor);
         }
 
-        configure(services.AddSwarmNode(node =>
-        {
-            node.Hostname = options.Hostname;
-            node.Listen = options.Listen;
-            node.JoinAddress = options.JoinAddress;
-            node.JoinToken = options.JoinToken;
-        }));
+        configure(
+            services.AddSwarmNode(node =>
+            {
+                node.Hostname = options.Hostname;
+                node.Listen = options.Listen;
+                node.JoinAddress = options.JoinAddress;
+                node.JoinToken = options.JoinToken;
+            })
+        );
         _services = services.BuildServiceProvider();
         _lifetime = _services.GetRequiredService<ApplicationLifetime>();
         Node = _services.GetRequiredService<SwarmNode>();

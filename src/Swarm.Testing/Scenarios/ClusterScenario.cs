@@ -42,14 +42,20 @@ public sealed class ClusterScenario
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
-        _cluster = new SimulatedCluster(new SimulatedClusterOptions
-        {
-            Seed = options.Seed,
-            Workers = options.Nodes - 1,
-            MaxClockOffset = options.MaxClockOffset,
-            Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = options.MaxCommitDelay },
-            Network = new SimulatedNetworkOptions { LossProbability = options.LossProbability, ResetProbability = options.LossProbability },
-        });
+        _cluster = new SimulatedCluster(
+            new SimulatedClusterOptions
+            {
+                Seed = options.Seed,
+                Workers = options.Nodes - 1,
+                MaxClockOffset = options.MaxClockOffset,
+                Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = options.MaxCommitDelay },
+                Network = new SimulatedNetworkOptions
+                {
+                    LossProbability = options.LossProbability,
+                    ResetProbability = options.LossProbability,
+                },
+            }
+        );
         _calls = new RepeatedCalls(_cluster, Count);
         _random = _cluster.Loop.ForkRandom();
     }
@@ -73,17 +79,24 @@ public sealed class ClusterScenario
         }
         catch (Exception e) when (e is InvalidOperationException or TimeoutException or SwarmException)
         {
-            throw new InvalidOperationException(e.Message.StartsWith("seed ", StringComparison.Ordinal) ? e.Message : $"seed {_options.Seed}: {e.Message}", e);
+            throw new InvalidOperationException(
+                e.Message.StartsWith("seed ", StringComparison.Ordinal) ? e.Message : $"seed {_options.Seed}: {e.Message}",
+                e
+            );
         }
     }
 
     private ClusterScenarioResult RunChecked()
     {
-        _secret = CallWithRetries(() => _cluster.Client.Secrets.CreateAsync(new SecretSpec
-        {
-            Annotations = new Annotations { Name = TestWorkload.SecretName },
-            Data = Google.Protobuf.ByteString.CopyFromUtf8("sesame"),
-        })).Id;
+        _secret = CallWithRetries(() =>
+            _cluster.Client.Secrets.CreateAsync(
+                new SecretSpec
+                {
+                    Annotations = new Annotations { Name = TestWorkload.SecretName },
+                    Data = Google.Protobuf.ByteString.CopyFromUtf8("sesame"),
+                }
+            )
+        ).Id;
         for (int i = 0; i < ServiceCount; i++)
         {
             CreateService((ulong)((_options.Tasks / ServiceCount) + (i < _options.Tasks % ServiceCount ? 1 : 0)));
@@ -128,7 +141,8 @@ public sealed class ClusterScenario
             _cluster.Network.Lost,
             _checker.Changes,
             _cluster.Workload.SecretsRead,
-            _faults);
+            _faults
+        );
     }
 
     private void RunRandomStep()
@@ -232,8 +246,11 @@ public sealed class ClusterScenario
             bool active = known.Spec.Availability == NodeSpec.Types.Availability.Active;
             _requests++;
             Count(active ? "node drained" : "node activated");
-            CallWithRetries(() => _cluster.Client.Nodes.UpdateAsync(
-                id, spec => spec.Availability = active ? NodeSpec.Types.Availability.Drain : NodeSpec.Types.Availability.Active));
+            CallWithRetries(() =>
+                _cluster.Client.Nodes.UpdateAsync(id, spec =>
+                    spec.Availability = active ? NodeSpec.Types.Availability.Drain : NodeSpec.Types.Availability.Active
+                )
+            );
         }
     }
 
@@ -251,7 +268,8 @@ public sealed class ClusterScenario
         _requests++;
         Service created = CallWithRetries<Service>(
             async () => await _cluster.Client.Services.CreateAsync(spec),
-            e => e.Code == SwarmErrorCode.AlreadyExists ? _cluster.State.GetByName<Service>(spec.Annotations.Name) : null);
+            e => e.Code == SwarmErrorCode.AlreadyExists ? _cluster.State.GetByName<Service>(spec.Annotations.Name) : null
+        );
         _checker.CheckResponse(created);
         _services.Add(created.Id);
         RequireNameConflict(spec);
@@ -304,15 +322,15 @@ public sealed class ClusterScenario
         _requests++;
         Count(update ? "service updated" : "service scaled");
         _checker.CheckResponse(CallWithRetries(() => _cluster.Client.Services.UpdateAsync(id, spec =>
-        {
-            if (spec.Replicated is { } replicated)
-            {
-                replicated.Replicas = replicas;
-            }
+                {
+                    if (spec.Replicated is { } replicated)
+                    {
+                        replicated.Replicas = replicas;
+                    }
 
-            spec.Update = new UpdateConfig { Parallelism = 0 };
-            spec.Task.ForceUpdate += update ? 1UL : 0UL;
-        })));
+                    spec.Update = new UpdateConfig { Parallelism = 0 };
+                    spec.Task.ForceUpdate += update ? 1UL : 0UL;
+                })));
     }
 
     private void FailTasks()
@@ -357,7 +375,9 @@ public sealed class ClusterScenario
         long maxWrites = (_checker.TasksCreated * WritesPerTask) + ((_requests + _options.Faults) * WritesPerRequest);
         if (_checker.Changes > maxWrites)
         {
-            throw new InvalidOperationException($"{_checker.Changes} writes for {_checker.TasksCreated} tasks and {_requests} requests: more than {maxWrites}");
+            throw new InvalidOperationException(
+                $"{_checker.Changes} writes for {_checker.TasksCreated} tasks and {_requests} requests: more than {maxWrites}"
+            );
         }
 
         WriterCounters counters = _cluster.Counters;
@@ -382,13 +402,16 @@ public sealed class ClusterScenario
         ulong after = _cluster.State.Index;
         if (after != before)
         {
-            throw new InvalidOperationException($"seed {_options.Seed}: not idle: {after - before} entries in five minutes without requests");
+            throw new InvalidOperationException(
+                $"seed {_options.Seed}: not idle: {after - before} entries in five minutes without requests"
+            );
         }
 
         if (!_cluster.IsConverged())
         {
             throw new InvalidOperationException(
-                $"seed {_options.Seed}: converged, but later {ClusterInvariants.FindDifference(_cluster.State, _cluster.Workload)}");
+                $"seed {_options.Seed}: converged, but later {ClusterInvariants.FindDifference(_cluster.State, _cluster.Workload)}"
+            );
         }
     }
 }
@@ -419,8 +442,8 @@ internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> cou
             {
                 return cluster.Call(call);
             }
-            catch (SwarmException e) when (i < MaxAttempts
-                && e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
+            catch (SwarmException e)
+                when (i < MaxAttempts && e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
             {
                 count("calls repeated");
                 isOutcomeUnknown = true;

@@ -22,4 +22,5 @@ public sealed record ClusterScenarioResult(
     long MessagesLost,
     long Changes,
     long SecretsRead,
-    IReadOnlyDictionary<string, long> Faults);
+    IReadOnlyDictionary<string, long> Faults
+);

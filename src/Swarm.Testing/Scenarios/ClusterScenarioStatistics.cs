@@ -51,12 +51,16 @@ public sealed class ClusterScenarioStatistics
     public override string ToString()
     {
         var text = new StringBuilder();
-        text.AppendLine(CultureInfo.InvariantCulture, $"{"over " + Runs + " runs",-28} {"min",9} {"median",9} {"max",9} {"total",12}  runs with none");
+        text.AppendLine(
+            CultureInfo.InvariantCulture,
+            $"{"over " + Runs + " runs", -28} {"min", 9} {"median", 9} {"max", 9} {"total", 12}  runs with none"
+        );
         foreach ((string name, long[] counts) in _sorted)
         {
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $"{name,-28} {counts[0],9} {Median(name),9} {counts[^1],9} {counts.Sum(),12}  {counts.Count(c => c == 0)}");
+                $"{name, -28} {counts[0], 9} {Median(name), 9} {counts[^1], 9} {counts.Sum(), 12}  {counts.Count(c => c == 0)}"
+            );
         }
 
         return text.ToString();

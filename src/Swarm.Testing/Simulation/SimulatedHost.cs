@@ -44,7 +44,8 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <inheritdoc/>
     public Mailbox Create(string name)
     {
-        TimeProvider time = name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, Time.GetUtcNow() - Loop.Now, countsSkips: false) : Time;
+        TimeProvider time =
+            name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, Time.GetUtcNow() - Loop.Now, countsSkips: false) : Time;
         var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time);
         _mailboxes.Add(mailbox);
         return mailbox;

@@ -137,14 +137,16 @@ public sealed class SimulationLoop
     /// <param name="work">The work.</param>
     /// <param name="limit">The maximum simulated time.</param>
     /// <exception cref="TimeoutException">The work did not end within the limit.</exception>
-    public void Run(Mailbox mailbox, Func<Task> work, TimeSpan limit) => Run(
-        mailbox,
-        async () =>
-        {
-            await work();
-            return true;
-        },
-        limit);
+    public void Run(Mailbox mailbox, Func<Task> work, TimeSpan limit) =>
+        Run(
+            mailbox,
+            async () =>
+            {
+                await work();
+                return true;
+            },
+            limit
+        );
 
     /// <summary>
     /// Advances the time without running anything. Afterwards, each late timer fires once. The late timers keep their order, and fire
@@ -182,8 +184,9 @@ public sealed class SimulationLoop
         if (Environment.CurrentManagedThreadId != _thread)
         {
             var e = new InvalidOperationException(
-                "Code left the simulation and ran on another thread. Do not use Task.Run, ConfigureAwait(false), Task.WhenAny over a " +
-                "completion source, or real I/O.");
+                "Code left the simulation and ran on another thread. Do not use Task.Run, ConfigureAwait(false), Task.WhenAny over a "
+                    + "completion source, or real I/O."
+            );
             Fail(e);
             throw e;
         }

@@ -138,8 +138,10 @@ public sealed class TestWorkload
     }
 
     // Whether the tasks of a service run this workload.
-    internal static bool IsRunBy(Service service) => service.Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic } task
-        && task.Generic.Payload?.TryUnpack(out Api.Ext.InProcessSpec spec) == true && spec.Name == Name;
+    internal static bool IsRunBy(Service service) =>
+        service.Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic } task
+        && task.Generic.Payload?.TryUnpack(out Api.Ext.InProcessSpec spec) == true
+        && spec.Name == Name;
 
     // Raised after a task started or ended, on the thread of the task.
     internal event Action? Changed;

@@ -25,8 +25,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<bool> _changes =
-        Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
 
     private Task? _work;
     private CancellationTokenSource _outdated = new();
@@ -163,16 +164,20 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         var problems = new List<string>();
 
         // If two services have the same address, the older one keeps it.
-        foreach (Service service in services
-            .OrderBy(static s => s.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue)
-            .ThenBy(static s => s.Id, StringComparer.Ordinal))
+        foreach (
+            Service service in services
+                .OrderBy(static s => s.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue)
+                .ThenBy(static s => s.Id, StringComparer.Ordinal)
+        )
         {
             if (LabelReader.TryRead(service, out PublishedService? published, out string? problem))
             {
                 publications.Add(
                     service.Id,
                     _publications.TryGetValue(service.Id, out ServicePublication? known) && known.Route.Service == published
-                        ? known : new ServicePublication(new GatewayRoute(published)));
+                        ? known
+                        : new ServicePublication(new GatewayRoute(published))
+                );
             }
             else if (problem is not null)
             {

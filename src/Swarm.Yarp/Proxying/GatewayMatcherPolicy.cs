@@ -12,7 +12,8 @@ namespace Swarm.Yarp.Proxying;
 /// <param name="clusters">Finds the addresses of a service.</param>
 /// <param name="transforms">Creates the changes of requests.</param>
 internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxyStateLookup clusters, ITransformBuilder transforms)
-    : MatcherPolicy, IEndpointSelectorPolicy
+    : MatcherPolicy,
+        IEndpointSelectorPolicy
 {
     /// <summary>Gets a number that is higher than the numbers of other policies. So only endpoints that match are left.</summary>
     public override int Order => 1000;
@@ -41,7 +42,10 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
             }
 
             // The routes have names in Punycode, as the header has. Request.Host would decode it.
-            GatewayRoute? route = gateway.Routes.Find(new HostString(httpContext.Request.Headers.Host.ToString()).Host, httpContext.Request.Path);
+            GatewayRoute? route = gateway.Routes.Find(
+                new HostString(httpContext.Request.Headers.Host.ToString()).Host,
+                httpContext.Request.Path
+            );
             candidates.ReplaceEndpoint(i, route?.GetEndpoint(template, clusters, transforms), candidates[i].Values);
         }
     }

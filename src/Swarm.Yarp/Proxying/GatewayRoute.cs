@@ -25,10 +25,13 @@ internal sealed class GatewayRoute(PublishedService service)
     public PublishedService Service => service;
 
     /// <summary>Creates the only route that YARP knows. Endpoints of the program have priority, but not its fallback endpoints.</summary>
-    public static RouteConfig CreateCatchAll() => new()
-    {
-        RouteId = CatchAllId, Match = new RouteMatch { Path = "/{**path}" }, Order = 1000,
-    };
+    public static RouteConfig CreateCatchAll() =>
+        new()
+        {
+            RouteId = CatchAllId,
+            Match = new RouteMatch { Path = "/{**path}" },
+            Order = 1000,
+        };
 
     /// <summary>Gets whether an endpoint belongs to the only route that YARP knows.</summary>
     public static bool IsCatchAll(Endpoint endpoint) => endpoint.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == CatchAllId;
@@ -59,7 +62,10 @@ internal sealed class GatewayRoute(PublishedService service)
 
             // YARP uses the last route in the metadata.
             var endpoint = new Endpoint(
-                template.RequestDelegate, new EndpointMetadataCollection(template.Metadata.Append(model).Append(service)), config.RouteId);
+                template.RequestDelegate,
+                new EndpointMetadataCollection(template.Metadata.Append(model).Append(service)),
+                config.RouteId
+            );
             _created = (template, endpoint);
             return endpoint;
         }

@@ -23,7 +23,8 @@ internal static class ClusterFactory
 
     private static readonly ForwarderRequestConfig _http2 = new()
     {
-        Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        Version = HttpVersion.Version20,
+        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
     };
 
     private static readonly HealthCheckConfig _healthCheck = new()
@@ -37,21 +38,29 @@ internal static class ClusterFactory
 
     /// <summary>Creates the configuration.</summary>
     /// <returns>The configuration.</returns>
-    public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints, bool isBalanced) => new()
-    {
-        ClusterId = GetId(service),
-        Destinations = endpoints
-            .Where(static e => Uri.CheckHostName(e.Host) != UriHostNameType.Unknown)
-            .ToDictionary(
-                static e => e.Id, e => new DestinationConfig { Address = GetAddress(service, e) }, StringComparer.OrdinalIgnoreCase),
-        HealthCheck = _healthCheck,
-        Metadata = isBalanced ? CreateBalancedMetadata(service) : null,
-        HttpRequest = service.Protocol == Http2WithoutTls ? _http2 : null,
-        SessionAffinity = !service.IsSticky ? null : new SessionAffinityConfig
+    public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints, bool isBalanced) =>
+        new()
         {
-            Enabled = true, Policy = SessionAffinityConstants.Policies.HashCookie, AffinityKeyName = "swarm-" + service.Name,
-        },
-    };
+            ClusterId = GetId(service),
+            Destinations = endpoints
+                .Where(static e => Uri.CheckHostName(e.Host) != UriHostNameType.Unknown)
+                .ToDictionary(
+                    static e => e.Id,
+                    e => new DestinationConfig { Address = GetAddress(service, e) },
+                    StringComparer.OrdinalIgnoreCase
+                ),
+            HealthCheck = _healthCheck,
+            Metadata = isBalanced ? CreateBalancedMetadata(service) : null,
+            HttpRequest = service.Protocol == Http2WithoutTls ? _http2 : null,
+            SessionAffinity = !service.IsSticky
+                ? null
+                : new SessionAffinityConfig
+                {
+                    Enabled = true,
+                    Policy = SessionAffinityConstants.Policies.HashCookie,
+                    AffinityKeyName = "swarm-" + service.Name,
+                },
+        };
 
     private static Dictionary<string, string> CreateBalancedMetadata(PublishedService service)
     {

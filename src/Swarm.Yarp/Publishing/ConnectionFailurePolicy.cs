@@ -29,10 +29,11 @@ internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) 
     }
 
     /// <summary>Gets whether a request was not sent. A slow response has no inner TimeoutException. Then the task may be healthy.</summary>
-    public static bool IsConnectionFailure(IForwarderErrorFeature failure) => failure.Error switch
-    {
-        ForwarderError.Request => failure.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError },
-        ForwarderError.RequestTimedOut => failure.Exception is OperationCanceledException { InnerException: TimeoutException },
-        _ => false,
-    };
+    public static bool IsConnectionFailure(IForwarderErrorFeature failure) =>
+        failure.Error switch
+        {
+            ForwarderError.Request => failure.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError },
+            ForwarderError.RequestTimedOut => failure.Exception is OperationCanceledException { InnerException: TimeoutException },
+            _ => false,
+        };
 }

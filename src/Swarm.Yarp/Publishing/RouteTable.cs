@@ -14,8 +14,9 @@ internal sealed class RouteTable<T>
     private const string AnyHost = "";
 
     // Host name → routes, the longest path first.
-    private readonly Dictionary<string, List<(PathString Path, T Route, PublishedService Service)>> _hosts =
-        new(StringComparer.OrdinalIgnoreCase);
+    private readonly Dictionary<string, List<(PathString Path, T Route, PublishedService Service)>> _hosts = new(
+        StringComparer.OrdinalIgnoreCase
+    );
 
     private readonly List<string> _conflicts = [];
 
@@ -99,7 +100,8 @@ internal sealed class RouteTable<T>
             string at = $"{(host.Length > 0 ? host : "all host names")}{(service.Path.Length > 0 ? service.Path : "/")}";
             _conflicts.Add(
                 $"service {service.Name} is not published at {at}, because the older service {paths[taken].Service.Name} is there. "
-                    + $"Change the labels {GatewayLabels.Host} or {GatewayLabels.Path} of one of them");
+                    + $"Change the labels {GatewayLabels.Host} or {GatewayLabels.Path} of one of them"
+            );
         }
     }
 }

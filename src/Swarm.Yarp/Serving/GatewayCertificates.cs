@@ -53,7 +53,11 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         {
             // In a certificate, * stands for exactly one part of a name.
             return found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0
-                ? found with { Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate } : found;
+                ? found with
+                {
+                    Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate,
+                }
+                : found;
         }
 
         // A deeper name gets the certificate, too. Clients can reject it, but they do not reach the service without encryption.
@@ -75,7 +79,10 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             bool hasResponded = false;
             try
             {
-                using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(managers).Follow(new(), cancellationToken: stop);
+                using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(managers).Follow(
+                    new(),
+                    cancellationToken: stop
+                );
                 var next = new Dictionary<string, ServedHost>(StringComparer.OrdinalIgnoreCase);
                 await foreach (HostChanges changes in call.ResponseStream.ReadAllAsync(stop))
                 {
@@ -118,7 +125,10 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             next[host.Host] = new ServedHost(
                 host.Source,
                 host.Pem,
-                host.Pem.IsEmpty ? null : host.Pem == known?.Pem ? known.Certificate : Load(host) ?? known?.Certificate);
+                host.Pem.IsEmpty ? null
+                    : host.Pem == known?.Pem ? known.Certificate
+                    : Load(host) ?? known?.Certificate
+            );
         }
 
         if (changes.IsComplete)
@@ -141,9 +151,12 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
 
             // TLS of Windows cannot use a key that was imported from PEM.
             return SslStreamCertificateContext.Create(
-                OperatingSystem.IsWindows() ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null) : certificate,
+                OperatingSystem.IsWindows()
+                    ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null)
+                    : certificate,
                 chain,
-                offline: true);
+                offline: true
+            );
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
         {

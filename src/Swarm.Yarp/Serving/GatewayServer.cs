@@ -26,8 +26,14 @@ namespace Swarm.Yarp.Serving;
 
 /// <summary>The web server of a gateway. It listens before the node starts, and stops before the node.</summary>
 internal sealed class GatewayServer(
-    IPEndPoint http, IPEndPoint https, SwarmClient client, ISwarmEndpoints? endpoints, GatewayTraffic traffic, TimeProvider time, ILoggerFactory loggers)
-    : IHostedLifecycleService, IAsyncDisposable
+    IPEndPoint http,
+    IPEndPoint https,
+    SwarmClient client,
+    ISwarmEndpoints? endpoints,
+    GatewayTraffic traffic,
+    TimeProvider time,
+    ILoggerFactory loggers
+) : IHostedLifecycleService, IAsyncDisposable
 {
     private const string ChallengePath = "/.well-known/acme-challenge/";
 
@@ -110,7 +116,8 @@ internal sealed class GatewayServer(
                 $"the gateway cannot listen at {address}: {e.Message}. "
                     + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the program that uses the port")
                     + $", or set another address with {option} IP:PORT (in C#: a parameter of AddSwarmGateway)",
-                e);
+                e
+            );
         }
     }
 
@@ -136,7 +143,10 @@ internal sealed class GatewayServer(
         {
             // Servers with the conventions of CGI do not distinguish these characters.
             string usual = name.Replace('_', '-').Replace('.', '-');
-            if (usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase) || usual.Equals("X-Real-IP", StringComparison.OrdinalIgnoreCase))
+            if (
+                usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
+                || usual.Equals("X-Real-IP", StringComparison.OrdinalIgnoreCase)
+            )
             {
                 context.Request.Headers.Remove(name);
             }
@@ -149,8 +159,13 @@ internal sealed class GatewayServer(
         request.Headers[LoopHeader].ToString().Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName);
 
     // A task that copies the headers into a request for another service uses another host name.
-    private static bool HasReturned(HttpRequest request) => CountHops(request) > 0
-        && string.Equals(request.Headers["X-Forwarded-Host"].ToString(), request.Headers.Host.ToString(), StringComparison.OrdinalIgnoreCase);
+    private static bool HasReturned(HttpRequest request) =>
+        CountHops(request) > 0
+        && string.Equals(
+            request.Headers["X-Forwarded-Host"].ToString(),
+            request.Headers.Host.ToString(),
+            StringComparison.OrdinalIgnoreCase
+        );
 
     private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
     {
@@ -183,29 +198,48 @@ internal sealed class GatewayServer(
         else
         {
             // The advice in the log of service discovery is wrong for a gateway. The certificates report problems with the managers.
-            services.AddSingleton<ISwarmEndpoints>(_ => new SwarmEndpoints(client, new SwarmEndpointsOptions { StartTimeout = StartTimeout }, time));
+            services.AddSingleton<ISwarmEndpoints>(_ => new SwarmEndpoints(
+                client,
+                new SwarmEndpointsOptions { StartTimeout = StartTimeout },
+                time
+            ));
         }
 
         // Clients must not be able to claim another address, so all these headers replace the headers of the client.
-        services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
-            .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
-            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP")
-            .AddRequestTransform(RequestTarget.ApplyAsync));
+        services
+            .AddReverseProxy()
+            .LoadFromSwarm()
+            .AddTransforms(static route =>
+                route
+                    .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
+                    .AddXForwardedFor()
+                    .AddXForwardedHost()
+                    .AddXForwardedProto()
+                    .AddXForwardedFor("X-Real-IP")
+                    .AddRequestTransform(RequestTarget.ApplyAsync)
+            );
         services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory());
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
-        {
-            (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize) = (false, null);
-            (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (MaxConnections, MaxConnections);
+        builder
+            .WebHost.UseKestrelCore()
+            .ConfigureKestrel(kestrel =>
+            {
+                (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize) = (false, null);
+                (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (
+                    MaxConnections,
+                    MaxConnections
+                );
 
-            // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
-            kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
-            kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
-            Listen(kestrel, http, static listen => listen.Protocols = HttpProtocols.Http1);
-            Listen(kestrel, https, listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync }));
-        });
+                // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
+                kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
+                kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
+                Listen(kestrel, http, static listen => listen.Protocols = HttpProtocols.Http1);
+                Listen(kestrel, https, listen =>
+                    listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync })
+                );
+            });
         WebApplication app = builder.Build();
         GatewayConfigProvider routes = app.Services.GetRequiredService<GatewayConfigProvider>();
         routes.NotBefore = _nodeStarted.Task;
@@ -225,11 +259,13 @@ internal sealed class GatewayServer(
     }
 
     private ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context) =>
-        ValueTask.FromResult(new SslServerAuthenticationOptions
-        {
-            ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
-                ?? throw new AuthenticationException("the host name has no certificate"),
-        });
+        ValueTask.FromResult(
+            new SslServerAuthenticationOptions
+            {
+                ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
+                    ?? throw new AuthenticationException("the host name has no certificate"),
+            }
+        );
 
     private async Task ServeHttpAsync(HttpContext context, RequestDelegate next)
     {
@@ -246,7 +282,10 @@ internal sealed class GatewayServer(
         {
             await forward(context);
         }
-        else if (host is null or { Source: HostStatus.Types.Source.Automatic } && FindChallengeResponse(request.Path.Value ?? "") is { } response)
+        else if (
+            host is null or { Source: HostStatus.Types.Source.Automatic }
+            && FindChallengeResponse(request.Path.Value ?? "") is { } response
+        )
         {
             context.Response.ContentType = "application/octet-stream";
             await context.Response.WriteAsync(response);
@@ -260,8 +299,13 @@ internal sealed class GatewayServer(
         else if (host?.Certificate is not null)
         {
             // A client that uses the default port can be behind a router that translates both ports.
-            HostString target = request.Host.Port is null or 80 || https.Port == 443 ? new(request.Host.Host) : new(request.Host.Host, https.Port);
-            context.Response.Redirect($"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}", permanent: true, preserveMethod: true);
+            HostString target =
+                request.Host.Port is null or 80 || https.Port == 443 ? new(request.Host.Host) : new(request.Host.Host, https.Port);
+            context.Response.Redirect(
+                $"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}",
+                permanent: true,
+                preserveMethod: true
+            );
         }
         else
         {
@@ -290,9 +334,12 @@ internal sealed class GatewayServer(
 
     // The response is valid only for the account of the cluster. So the gateway can respond to each token (RFC 8555, section 8.3).
     private string? FindChallengeResponse(string path) =>
-        path.StartsWith(ChallengePath, StringComparison.Ordinal) && _certificates.Thumbprint is { Length: > 0 } thumbprint
-            && path[ChallengePath.Length..] is { Length: > 0 } token && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
-            ? $"{token}.{thumbprint}" : null;
+        path.StartsWith(ChallengePath, StringComparison.Ordinal)
+        && _certificates.Thumbprint is { Length: > 0 } thumbprint
+        && path[ChallengePath.Length..] is { Length: > 0 } token
+        && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
+            ? $"{token}.{thumbprint}"
+            : null;
 
     // The host of the node handles the signals.
     private sealed class NoLifetime : IHostLifetime

@@ -49,7 +49,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
 
     public void WatchClients(Action onClientWaiting) => _onClientWaiting = onClientWaiting;
 
-    public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
+    public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    )
     {
         var traffic = new Dictionary<string, ServiceTraffic>(StringComparer.Ordinal);
         lock (_lock)
@@ -61,7 +64,12 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 if (_scaled.ContainsKey(id))
                 {
                     ulong open = (ulong)(clients.Open - clients.CountedByNodes);
-                    traffic[id] = new ServiceTraffic { OpenConnections = open, WasUsed = clients.WasUsed, IsClientWaiting = clients.HasWaited };
+                    traffic[id] = new ServiceTraffic
+                    {
+                        OpenConnections = open,
+                        WasUsed = clients.WasUsed,
+                        IsClientWaiting = clients.HasWaited,
+                    };
                 }
 
                 (clients.WasUsed, clients.HasWaited) = (clients.Open > 0, clients.Waiting > 0);
@@ -114,7 +122,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         }
     }
 
-    private static bool IsSafeToRepeat(HttpContext context) => (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
+    private static bool IsSafeToRepeat(HttpContext context) =>
+        (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
         && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true;
 
     private async Task<bool> TryForwardAsync(HttpContext context, RequestDelegate next, string id, Clients clients)
@@ -134,10 +143,15 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 isStarting = clients.LastWait is { } last && time.GetElapsedTime(last) < MaxWait;
             }
 
-            IReadOnlyList<DestinationState> tasks = scaled is { IsClosed: true } ? [] : proxy.Route.Cluster!.DestinationsState.AvailableDestinations;
+            IReadOnlyList<DestinationState> tasks = scaled is { IsClosed: true }
+                ? []
+                : proxy.Route.Cluster!.DestinationsState.AvailableDestinations;
             if (tasks.Count == 0)
             {
-                if (scaled is not { ScalesToZero: true } || !await TryWaitAsync(clients, changed, MaxWait - time.GetElapsedTime(start), context))
+                if (
+                    scaled is not { ScalesToZero: true }
+                    || !await TryWaitAsync(clients, changed, MaxWait - time.GetElapsedTime(start), context)
+                )
                 {
                     return false;
                 }
@@ -159,11 +173,23 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 continue;
             }
 
-            await ForwardAsync(context, next, clients, proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true);
+            await ForwardAsync(
+                context,
+                next,
+                clients,
+                proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true
+            );
 
             // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
-            if (context.Response.HasStarted || context.GetForwarderErrorFeature() is not { } error || proxy.ProxiedDestination is not { } used
-                || !(ConnectionFailurePolicy.IsConnectionFailure(error) || (isStarting && error.Error == ForwarderError.Request && IsSafeToRepeat(context))))
+            if (
+                context.Response.HasStarted
+                || context.GetForwarderErrorFeature() is not { } error
+                || proxy.ProxiedDestination is not { } used
+                || !(
+                    ConnectionFailurePolicy.IsConnectionFailure(error)
+                    || (isStarting && error.Error == ForwarderError.Request && IsSafeToRepeat(context))
+                )
+            )
             {
                 return true;
             }

@@ -16,7 +16,10 @@ internal static class RequestTarget
     /// <summary>Sets the address of the request to a task. It must run after the transform that removes segments.</summary>
     public static ValueTask ApplyAsync(RequestTransformContext context)
     {
-        context.ProxyRequest.RequestUri = new Uri(context.DestinationPrefix.TrimEnd('/') + Get(context.HttpContext, context.Path), in _unchanged);
+        context.ProxyRequest.RequestUri = new Uri(
+            context.DestinationPrefix.TrimEnd('/') + Get(context.HttpContext, context.Path),
+            in _unchanged
+        );
         return ValueTask.CompletedTask;
     }
 

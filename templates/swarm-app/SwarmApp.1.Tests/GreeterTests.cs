@@ -10,12 +10,14 @@ public sealed class GreeterTests
     [Fact]
     public async Task Greeter_ANodeIsLost_AllCopiesRunOnOtherNodes()
     {
-        await using var cluster = await TestCluster.StartAsync(new TestClusterOptions
-        {
-            Managers = 3,
-            Time = new FakeTimeProvider(),
-            ConfigureNode = node => node.AddWork<Greeter>("greeter", replicas: 3),
-        });
+        await using var cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = 3,
+                Time = new FakeTimeProvider(),
+                ConfigureNode = node => node.AddWork<Greeter>("greeter", replicas: 3),
+            }
+        );
         await cluster.ConvergeAsync();
 
         var lost = cluster.Leader;

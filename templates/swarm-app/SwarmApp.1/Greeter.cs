@@ -11,7 +11,6 @@ public sealed class Greeter(InProcessTaskContext task, ILogger<Greeter> logger) 
         do
         {
             logger.LogInformation("Hello from copy {Slot}", task.Slot);
-        }
-        while (await timer.WaitForNextTickAsync(stoppingToken));
+        } while (await timer.WaitForNextTickAsync(stoppingToken));
     }
 }

@@ -49,8 +49,7 @@ internal sealed class AgentWorld
     {
         Host = Loop.AddHost($"host-{_hosts++}");
         ManagerPicker picker = Samples.Managers([.. _managers.Select(static manager => manager.Address)]);
-        Agent = new SwarmAgent(
-            Options, Executors, OtherStore ?? Store, Connector, picker, Host, Loop.ForkRandom(), Observer, Logger);
+        Agent = new SwarmAgent(Options, Executors, OtherStore ?? Store, Connector, picker, Host, Loop.ForkRandom(), Observer, Logger);
         Task started = Agent.StartAsync(CancellationToken.None);
         Until(() => started.IsCompleted, "the agent to start");
         started.GetAwaiter().GetResult();
@@ -71,8 +70,8 @@ internal sealed class AgentWorld
         Assert.True(Loop.RunUntil(condition, limit ?? TimeSpan.FromMinutes(1)), $"timed out while waiting for {what} (seed {Loop.Seed})");
 
     /// <summary>Waits until a manager has received a state of a task in its latest session.</summary>
-    internal void UntilReported(string taskId, TaskState state) => Until(
-        () => _managers.Any(m => m.Sessions.LastOrDefault()?.Last(taskId)?.State == state), $"task {taskId} to be reported {state}");
+    internal void UntilReported(string taskId, TaskState state) =>
+        Until(() => _managers.Any(m => m.Sessions.LastOrDefault()?.Last(taskId)?.State == state), $"task {taskId} to be reported {state}");
 
     internal void For(TimeSpan time) => Loop.RunFor(time);
 }

@@ -34,7 +34,8 @@ internal sealed class FakeExecCall : IClientStreamWriter<ServeExecRequest>
         return Task.CompletedTask;
     }
 
-    Task IAsyncStreamWriter<ServeExecRequest>.WriteAsync(ServeExecRequest message, CancellationToken cancellationToken) => WriteAsync(message);
+    Task IAsyncStreamWriter<ServeExecRequest>.WriteAsync(ServeExecRequest message, CancellationToken cancellationToken) =>
+        WriteAsync(message);
 
     public Task CompleteAsync() => Task.CompletedTask;
 }

@@ -20,12 +20,13 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
     /// <summary>All calls, in the form NAME TASK or NAME DETAIL.</summary>
     internal List<string> Calls { get; init; } = [];
 
-    internal NodeDescription Description { get; set; } = new()
-    {
-        Hostname = "from-executor",
-        Platform = new Platform { Architecture = "x86_64", Os = "linux" },
-        Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 1 << 30 },
-    };
+    internal NodeDescription Description { get; set; } =
+        new()
+        {
+            Hostname = "from-executor",
+            Platform = new Platform { Architecture = "x86_64", Os = "linux" },
+            Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 1 << 30 },
+        };
 
     /// <summary>The exceptions that the next calls throw. The key is NAME TASK.</summary>
     internal Dictionary<string, Queue<Exception>> Failures { get; } = [];
@@ -113,7 +114,13 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
     }
 
     private sealed class Controller
-        : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IPortStatusSource, IContainerStatusSource, ITaskStatusNotifier
+        : ITaskController,
+            ITaskLogSource,
+            ITaskExecSource,
+            ITaskUsageSource,
+            IPortStatusSource,
+            IContainerStatusSource,
+            ITaskStatusNotifier
     {
         private readonly FakeExecutor _owner;
         private readonly string _id;
@@ -141,23 +148,23 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => Call("update", () => _work.Updates++);
 
         public Task PrepareAsync(CancellationToken cancellationToken = default) => Call("prepare", () =>
-        {
-            _work.SecretSeen = _dependencies.GetSecret(_task.Spec.ResourceReferences.FirstOrDefault()?.ResourceId ?? "")?.Id;
-            _work.IsPrepared = true;
-        });
+            {
+                _work.SecretSeen = _dependencies.GetSecret(_task.Spec.ResourceReferences.FirstOrDefault()?.ResourceId ?? "")?.Id;
+                _work.IsPrepared = true;
+            });
 
         public Task StartAsync(CancellationToken cancellationToken = default) => Call("start", () =>
-        {
-            Assert.False(_work.IsRemoved, "removed work must not be started");
-            if (_work.Starts > 0)
             {
-                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, "started before");
-            }
+                Assert.False(_work.IsRemoved, "removed work must not be started");
+                if (_work.Starts > 0)
+                {
+                    throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, "started before");
+                }
 
-            _owner.Starting();
-            _work.Starts++;
-            _work.IsRunning = true;
-        });
+                _owner.Starting();
+                _work.Starts++;
+                _work.IsRunning = true;
+            });
 
         public async Task WaitAsync(CancellationToken cancellationToken = default)
         {
@@ -181,21 +188,23 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         }
 
         public Task TerminateAsync(CancellationToken cancellationToken = default) => Call("terminate", () =>
-        {
-            if (_work.IsRunning)
             {
-                _work.End(143);
-            }
-        });
+                if (_work.IsRunning)
+                {
+                    _work.End(143);
+                }
+            });
 
         public Task RemoveAsync(CancellationToken cancellationToken = default) => Call("remove", () =>
-        {
-            _work.IsRunning = false;
-            _work.IsRemoved = true;
-        });
+            {
+                _work.IsRunning = false;
+                _work.IsRemoved = true;
+            });
 
         public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
-            LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+            LogSubscriptionOptions options,
+            [EnumeratorCancellation] CancellationToken cancellationToken = default
+        )
         {
             _owner.Note("logs", $"{_id} tail={options.Tail}");
             for (int i = 0; ; i++)
@@ -230,8 +239,16 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
             _owner.StatusFailure is { } failure
                 ? Task.FromException<ContainerStatus?>(failure)
-                : Task.FromResult(_work.IsPrepared
-                    ? new ContainerStatus { ContainerId = _id, Pid = _work.Starts > 0 ? 7 : 0, ExitCode = _work.ExitCode ?? 0 } : null);
+                : Task.FromResult(
+                    _work.IsPrepared
+                        ? new ContainerStatus
+                        {
+                            ContainerId = _id,
+                            Pid = _work.Starts > 0 ? 7 : 0,
+                            ExitCode = _work.ExitCode ?? 0,
+                        }
+                        : null
+                );
 
         public Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default) => Task.FromResult(_work.Ports);
 
@@ -262,8 +279,9 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
                 var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 void OnChanged(object? sender, EventArgs e) => changed.TrySetResult();
                 _work.Changed += OnChanged;
-                using CancellationTokenRegistration registration = cancellationToken.Register(
-                    () => changed.TrySetCanceled(cancellationToken));
+                using CancellationTokenRegistration registration = cancellationToken.Register(() =>
+                    changed.TrySetCanceled(cancellationToken)
+                );
                 try
                 {
                     await changed.Task;

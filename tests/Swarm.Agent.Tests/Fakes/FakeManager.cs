@@ -97,7 +97,11 @@ internal sealed class FakeManager(string address) : CallInvoker
     }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
         Calls.Add(method.Name);
         var stream = new FakeStream<TResponse>();
@@ -112,11 +116,20 @@ internal sealed class FakeManager(string address) : CallInvoker
 
         options.CancellationToken.Register(() => stream.End(StatusCode.Cancelled, "cancelled by the client"));
         return new AsyncServerStreamingCall<TResponse>(
-            stream, NoHeaders(), static () => Status.DefaultSuccess, static () => [], () => stream.End(StatusCode.Cancelled, "disposed"));
+            stream,
+            NoHeaders(),
+            static () => Status.DefaultSuccess,
+            static () => [],
+            () => stream.End(StatusCode.Cancelled, "disposed")
+        );
     }
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
         Calls.Add(method.Name);
         Assert.NotNull(options.Deadline);
@@ -127,7 +140,10 @@ internal sealed class FakeManager(string address) : CallInvoker
     }
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    )
     {
         Calls.Add(method.Name);
         var writer = new Writer(this);
@@ -137,11 +153,15 @@ internal sealed class FakeManager(string address) : CallInvoker
             NoHeaders(),
             static () => Status.DefaultSuccess,
             static () => [],
-            static () => { });
+            static () => { }
+        );
     }
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    )
     {
         Calls.Add(method.Name);
         var exec = new FakeExecCall();
@@ -153,11 +173,16 @@ internal sealed class FakeManager(string address) : CallInvoker
             NoHeaders(),
             static () => Status.DefaultSuccess,
             static () => [],
-            () => exec.Requests.End(StatusCode.Cancelled, "disposed"));
+            () => exec.Requests.End(StatusCode.Cancelled, "disposed")
+        );
     }
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw new NotSupportedException();
 
     private object Serve(object? request)
     {

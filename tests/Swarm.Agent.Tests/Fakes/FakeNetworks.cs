@@ -37,15 +37,23 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
     internal static ClusterTask CreateTask(string id, TaskState desired = TaskState.Running)
     {
         ClusterTask task = Samples.Task(id, desired);
-        task.Networks.Add(new NetworkAttachment { Network = new Network { Id = "net" }, Addresses = { "10.0.1.5/24" } });
+        task.Networks.Add(
+            new NetworkAttachment
+            {
+                Network = new Network { Id = "net" },
+                Addresses = { "10.0.1.5/24" },
+            }
+        );
         return task;
     }
 
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(new TaskNamespace($"/run/netns/{task.Id}", ""));
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
     public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {

@@ -25,7 +25,8 @@ internal sealed class FakeSession(SessionRequest request, string id)
 
     /// <summary>The reported states of a task, in order.</summary>
     internal IEnumerable<TaskState> States(string taskId) =>
-        Reports.SelectMany(static report => report.Updates)
+        Reports
+            .SelectMany(static report => report.Updates)
             .Where(update => update.TaskId == taskId)
             .Select(static update => update.Status.State);
 

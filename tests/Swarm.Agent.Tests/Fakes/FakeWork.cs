@@ -51,7 +51,13 @@ internal sealed class FakeWork
 
     internal void ListenOn(uint port)
     {
-        Ports = new PortStatus { Ports = { new PortConfig { PublishedPort = port, TargetPort = port } } };
+        Ports = new PortStatus
+        {
+            Ports =
+            {
+                new PortConfig { PublishedPort = port, TargetPort = port },
+            },
+        };
         Changed?.Invoke(this, EventArgs.Empty);
     }
 }

@@ -14,9 +14,10 @@ internal sealed class FaultyStore(ITaskStateStore inner) : ITaskStateStore
 
     public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) => inner.LoadAsync(cancellationToken);
 
-    public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) => --_left >= 0
-        ? inner.WriteAsync(writes, cancellationToken)
-        : Task.FromException(new SwarmException(SwarmErrorCode.FailedPrecondition, "disk full"));
+    public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) =>
+        --_left >= 0
+            ? inner.WriteAsync(writes, cancellationToken)
+            : Task.FromException(new SwarmException(SwarmErrorCode.FailedPrecondition, "disk full"));
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();
 }

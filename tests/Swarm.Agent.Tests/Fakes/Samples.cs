@@ -26,24 +26,29 @@ internal static class Samples
     }
 
     internal static List<WeightedPeer> Peers(params string[] addresses) =>
-    [
-        .. addresses.Select(static address => new WeightedPeer
-        {
-            Peer = new Peer { NodeId = "id-" + address, Addr = address },
-            Weight = 10,
-        }),
-    ];
+        [
+            .. addresses.Select(static address => new WeightedPeer
+            {
+                Peer = new Peer { NodeId = "id-" + address, Addr = address },
+                Weight = 10,
+            }),
+        ];
 
     internal static ClusterTask Task(
-        string id, TaskState desired = TaskState.Running, string kind = "fake", string serviceId = "service-1") => new()
-    {
-        Id = id,
-        ServiceId = serviceId,
-        NodeId = "node-1",
-        Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = kind } },
-        Status = new ClusterTaskStatus { State = TaskState.Assigned },
-        DesiredState = desired,
-    };
+        string id,
+        TaskState desired = TaskState.Running,
+        string kind = "fake",
+        string serviceId = "service-1"
+    ) =>
+        new()
+        {
+            Id = id,
+            ServiceId = serviceId,
+            NodeId = "node-1",
+            Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = kind } },
+            Status = new ClusterTaskStatus { State = TaskState.Assigned },
+            DesiredState = desired,
+        };
 
     internal static AssignmentChange Put(ClusterTask task) =>
         Change(new Assignment { Task = task }, AssignmentChange.Types.AssignmentAction.Update);
@@ -67,10 +72,21 @@ internal static class Samples
         Change(new Assignment { Secret = new Secret { Id = id } }, AssignmentChange.Types.AssignmentAction.Remove);
 
     internal static AssignmentsMessage Complete(string resultsIn, params AssignmentChange[] changes) =>
-        new() { Type = AssignmentsMessage.Types.Type.Complete, ResultsIn = resultsIn, Changes = { changes } };
+        new()
+        {
+            Type = AssignmentsMessage.Types.Type.Complete,
+            ResultsIn = resultsIn,
+            Changes = { changes },
+        };
 
     internal static AssignmentsMessage Incremental(string appliesTo, string resultsIn, params AssignmentChange[] changes) =>
-        new() { Type = AssignmentsMessage.Types.Type.Incremental, AppliesTo = appliesTo, ResultsIn = resultsIn, Changes = { changes } };
+        new()
+        {
+            Type = AssignmentsMessage.Types.Type.Incremental,
+            AppliesTo = appliesTo,
+            ResultsIn = resultsIn,
+            Changes = { changes },
+        };
 
     internal static SeededRandom Random(ulong seed = 1) => new(seed);
 

@@ -19,7 +19,8 @@ public sealed class AgentLogTests
         _world.Start();
         _world.Until(
             () => _manager.Sessions.Count > 0 && Running("t1") && Running("t2") && _manager.Session.Subscriptions is not null,
-            "the tasks to run");
+            "the tasks to run"
+        );
     }
 
     [Fact]
@@ -67,7 +68,13 @@ public sealed class AgentLogTests
     {
         Write("t1", [.. Enumerable.Range(0, 20_000).Select(static i => $"{i}")]);
         _manager.LogGate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _manager.Session.Subscriptions!.Send(new SubscriptionMessage { Id = "s", Selector = new LogSelector { TaskIds = { "t1" } } });
+        _manager.Session.Subscriptions!.Send(
+            new SubscriptionMessage
+            {
+                Id = "s",
+                Selector = new LogSelector { TaskIds = { "t1" } },
+            }
+        );
         _world.For(TimeSpan.FromSeconds(10));
         Assert.Empty(Lines("s"));
 
@@ -114,15 +121,20 @@ public sealed class AgentLogTests
 
     private bool Running(string taskId) => _manager.Session.Last(taskId)?.State == TaskState.Running;
 
-    private IEnumerable<string> Lines(string id) => _manager.Published.TryGetValue(id, out var messages)
-        ? messages.SelectMany(static message => message.Messages).Select(static line => line.Data.ToStringUtf8().TrimEnd('\n')) : [];
+    private IEnumerable<string> Lines(string id) =>
+        _manager.Published.TryGetValue(id, out var messages)
+            ? messages.SelectMany(static message => message.Messages).Select(static line => line.Data.ToStringUtf8().TrimEnd('\n'))
+            : [];
 
-    private void Subscribe(string id, bool follow, long tail = 0) => _manager.Session.Subscriptions!.Send(new SubscriptionMessage
-    {
-        Id = id,
-        Selector = new LogSelector { ServiceIds = { "service-1" } },
-        Options = new LogSubscriptionOptions { Follow = follow, Tail = tail },
-    });
+    private void Subscribe(string id, bool follow, long tail = 0) =>
+        _manager.Session.Subscriptions!.Send(
+            new SubscriptionMessage
+            {
+                Id = id,
+                Selector = new LogSelector { ServiceIds = { "service-1" } },
+                Options = new LogSubscriptionOptions { Follow = follow, Tail = tail },
+            }
+        );
 
     private void Write(string taskId, params string[] lines)
     {

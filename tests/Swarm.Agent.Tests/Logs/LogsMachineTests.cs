@@ -13,12 +13,14 @@ public sealed class LogsMachineTests
     private static readonly ClusterTask A = Samples.Task("a");
     private static readonly ClusterTask B = Samples.Task("b", serviceId: "service-2");
 
-    private readonly LogsMachine _machine = new(Samples.Options(static options =>
-    {
-        options.MaxLogBytesPerMessage = 1024;
-        options.MaxBufferedLogLines = 4;
-        options.MaxLogSubscriptions = 2;
-    }));
+    private readonly LogsMachine _machine = new(
+        Samples.Options(static options =>
+        {
+            options.MaxLogBytesPerMessage = 1024;
+            options.MaxBufferedLogLines = 4;
+            options.MaxLogSubscriptions = 2;
+        })
+    );
 
     [Theory]
     [InlineData("service-1", "", "", "a")]
@@ -28,7 +30,12 @@ public sealed class LogsMachineTests
     [InlineData("service-9", "", "node-2", "")]
     public void Subscribed_Selector_ReadsMatchingTasks(string service, string task, string node, string expected)
     {
-        var selector = new LogSelector { ServiceIds = { service }, TaskIds = { task }, NodeIds = { node } };
+        var selector = new LogSelector
+        {
+            ServiceIds = { service },
+            TaskIds = { task },
+            NodeIds = { node },
+        };
         var outputs = _machine.Subscribed(new SubscriptionMessage { Id = "s", Selector = selector }, [A, B]);
         Assert.IsType<LogsOutput.Open>(outputs[0]);
         Assert.Equal(expected, string.Join(',', outputs.OfType<LogsOutput.Read>().Select(static read => read.TaskId)));
@@ -40,13 +47,17 @@ public sealed class LogsMachineTests
     {
         Subscribe("s");
         PublishLogsMessage first = Sends(Line("s", "one"));
-        Assert.Equal(("s", "one\n", "a", "service-1", "node-1", LogStream.Stdout), (
-            first.SubscriptionId,
-            first.Messages[0].Data.ToStringUtf8(),
-            first.Messages[0].Context.TaskId,
-            first.Messages[0].Context.ServiceId,
-            first.Messages[0].Context.NodeId,
-            first.Messages[0].Stream));
+        Assert.Equal(
+            ("s", "one\n", "a", "service-1", "node-1", LogStream.Stdout),
+            (
+                first.SubscriptionId,
+                first.Messages[0].Data.ToStringUtf8(),
+                first.Messages[0].Context.TaskId,
+                first.Messages[0].Context.ServiceId,
+                first.Messages[0].Context.NodeId,
+                first.Messages[0].Stream
+            )
+        );
         Assert.Empty(Line("s", "two"));
         Assert.Empty(Line("s", "three"));
         Assert.Equal(["two\n", "three\n"], Sends(_machine.Sent("s")).Messages.Select(static line => line.Data.ToStringUtf8()));
@@ -104,7 +115,8 @@ public sealed class LogsMachineTests
 
         Assert.Equal(
             text + "\n",
-            string.Concat(parts.SelectMany(static part => part.Messages).Select(static line => line.Data.ToStringUtf8())));
+            string.Concat(parts.SelectMany(static part => part.Messages).Select(static line => line.Data.ToStringUtf8()))
+        );
         Assert.All(parts, static part => Assert.InRange(part.CalculateSize(), 1, 1024 + 256));
     }
 
@@ -181,14 +193,16 @@ public sealed class LogsMachineTests
         Assert.Empty(_machine.Sent("1"));
     }
 
-    private IReadOnlyList<LogsOutput> Subscribe(string id, bool follow = false) => _machine.Subscribed(
-        new SubscriptionMessage
-        {
-            Id = id,
-            Selector = new LogSelector { ServiceIds = { "service-1" } },
-            Options = new LogSubscriptionOptions { Follow = follow },
-        },
-        [A, B]);
+    private IReadOnlyList<LogsOutput> Subscribe(string id, bool follow = false) =>
+        _machine.Subscribed(
+            new SubscriptionMessage
+            {
+                Id = id,
+                Selector = new LogSelector { ServiceIds = { "service-1" } },
+                Options = new LogSubscriptionOptions { Follow = follow },
+            },
+            [A, B]
+        );
 
     private IReadOnlyList<LogsOutput> Line(string id, string text) =>
         _machine.Line(id, A, new TaskLogLine(Samples.Start, LogStream.Stdout, Encoding.UTF8.GetBytes(text)), out _);

@@ -24,7 +24,13 @@ public sealed class AgentNetworkTests
     public void Session_Opened_NetworksHaveTheirSettingsBeforeTheyFollow()
     {
         _manager.Greeting.NetworkBootstrapKeys.Add(new EncryptionKey());
-        _manager.Greeting.Managers.Add(new WeightedPeer { Peer = new Peer { NodeId = "m1", Addr = "a:1" }, Weight = 1 });
+        _manager.Greeting.Managers.Add(
+            new WeightedPeer
+            {
+                Peer = new Peer { NodeId = "m1", Addr = "a:1" },
+                Weight = 1,
+            }
+        );
         _world.Start();
         _world.Until(() => _world.Executor.Calls.Contains("follow a:1-s1"), "the networks to follow the manager");
 
@@ -109,8 +115,14 @@ public sealed class AgentNetworkTests
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
         _world.UntilReported("t2", TaskState.Running);
-        Send(Samples.Incremental(
-            "1", "2", Samples.Put(FakeNetworks.CreateTask("t1", TaskState.Remove)), Samples.Put(Samples.Task("t2", TaskState.Remove))));
+        Send(
+            Samples.Incremental(
+                "1",
+                "2",
+                Samples.Put(FakeNetworks.CreateTask("t1", TaskState.Remove)),
+                Samples.Put(Samples.Task("t2", TaskState.Remove))
+            )
+        );
         _world.UntilReported("t1", TaskState.Shutdown);
         _world.UntilReported("t2", TaskState.Shutdown);
         Send(Samples.Incremental("2", "3", Samples.RemoveTask("t1"), Samples.RemoveTask("t2")));
@@ -144,11 +156,14 @@ public sealed class AgentNetworkTests
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
         _world.UntilReported("t2", TaskState.Running);
-        Send(Samples.Incremental(
-            "1",
-            "2",
-            Samples.Put(FakeNetworks.CreateTask("t1", TaskState.Shutdown)),
-            Samples.Put(FakeNetworks.CreateTask("t2", TaskState.Shutdown))));
+        Send(
+            Samples.Incremental(
+                "1",
+                "2",
+                Samples.Put(FakeNetworks.CreateTask("t1", TaskState.Shutdown)),
+                Samples.Put(FakeNetworks.CreateTask("t2", TaskState.Shutdown))
+            )
+        );
         _world.UntilReported("t2", TaskState.Shutdown);
         _world.For(TimeSpan.FromSeconds(10));
 
@@ -244,6 +259,5 @@ public sealed class AgentNetworkTests
 
     private void Send(AssignmentsMessage message) => _manager.Session.Assignments[^1].Send(message);
 
-    private void InOrder(params string[] expected) =>
-        Assert.Equal(expected, _world.Executor.Calls.Where(expected.Contains).Distinct());
+    private void InOrder(params string[] expected) => Assert.Equal(expected, _world.Executor.Calls.Where(expected.Contains).Distinct());
 }

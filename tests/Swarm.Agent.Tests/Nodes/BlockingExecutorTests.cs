@@ -21,8 +21,8 @@ public sealed class BlockingExecutorTests
             starts++;
             _world.Host.BlockMailbox(TimeSpan.FromSeconds(1));
         };
-        _manager.Assigned = static () => Samples.Complete(
-            "1", [.. Enumerable.Range(0, 400).Select(static i => Samples.Put(Samples.Task($"t{i}")))]);
+        _manager.Assigned = static () =>
+            Samples.Complete("1", [.. Enumerable.Range(0, 400).Select(static i => Samples.Put(Samples.Task($"t{i}")))]);
         _world.Start();
         _world.Until(() => starts > 0, "the first start");
         _world.For(TimeSpan.FromSeconds(0.9));

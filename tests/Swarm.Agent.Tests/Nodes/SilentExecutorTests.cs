@@ -18,8 +18,8 @@ public sealed class SilentExecutorTests
     {
         _world = new AgentWorld(31, _manager);
         _world.Executors = [_silent, _world.Executor];
-        _manager.Assigned = static () => Samples.Complete(
-            "1", Samples.Put(Samples.Task("t1")), Samples.Put(Samples.Task("t2", kind: "silent")));
+        _manager.Assigned = static () =>
+            Samples.Complete("1", Samples.Put(Samples.Task("t1")), Samples.Put(Samples.Task("t2", kind: "silent")));
     }
 
     [Fact]
@@ -30,8 +30,10 @@ public sealed class SilentExecutorTests
         _world.UntilReported("t1", TaskState.Running);
         Assert.DoesNotContain("create t2", _silent.Calls);
         _world.Until(
-            () => _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not yet removed the leftovers of old tasks",
-            "the problem");
+            () =>
+                _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not yet removed the leftovers of old tasks",
+            "the problem"
+        );
 
         _response.SetResult();
         _world.UntilReported("t2", TaskState.Running);
@@ -89,7 +91,8 @@ public sealed class SilentExecutorTests
         _silent.ReconciliationReady = _response.Task;
         _manager.Assign(
             Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })),
-            Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
+            Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new ClusterTaskStatus { State = TaskState.Running }))
+        );
         _world.Start();
         _world.Until(() => store.Tasks.Count > 0, "the first write");
         _world.Crash();
@@ -125,7 +128,8 @@ public sealed class SilentExecutorTests
         Assert.DoesNotContain("create t2", _world.Executor.Calls);
         Assert.Equal(
             "the networks of the node have not yet removed the connections of old tasks",
-            _manager.Session.Request.Description.GetProblem());
+            _manager.Session.Request.Description.GetProblem()
+        );
 
         _response.SetResult();
         _world.UntilReported("t2", TaskState.Running);

@@ -97,6 +97,8 @@ public sealed class UnreachableExecutorTests
         _world.UntilReported("t1", TaskState.Running);
     }
 
-    private void Fail(string call) => _world.Executor.Failures[call] =
-        new Queue<Exception>(Enumerable.Repeat(new SwarmException(SwarmErrorCode.Unavailable, "no engine"), 1000));
+    private void Fail(string call) =>
+        _world.Executor.Failures[call] = new Queue<Exception>(
+            Enumerable.Repeat(new SwarmException(SwarmErrorCode.Unavailable, "no engine"), 1000)
+        );
 }

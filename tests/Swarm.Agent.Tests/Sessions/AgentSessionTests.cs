@@ -82,13 +82,15 @@ public sealed class AgentSessionTests
     {
         _world.Start();
         _world.Until(() => _manager.Sessions.Count == 1, "a session");
-        _manager.Session.Messages.Send(new SessionMessage
-        {
-            Node = new Node { Id = "node-1", Role = NodeRole.Manager },
-            Managers = { Samples.Peers("a:1", "c:1") },
-            RootCA = ByteString.CopyFromUtf8("pem"),
-            NetworkBootstrapKeys = { new EncryptionKey() },
-        });
+        _manager.Session.Messages.Send(
+            new SessionMessage
+            {
+                Node = new Node { Id = "node-1", Role = NodeRole.Manager },
+                Managers = { Samples.Peers("a:1", "c:1") },
+                RootCA = ByteString.CopyFromUtf8("pem"),
+                NetworkBootstrapKeys = { new EncryptionKey() },
+            }
+        );
         _world.Until(() => _world.Executor.Calls.Contains("keys 1"), "the keys to reach the executor");
         string[] expected = ["node Manager", "managers a:1,c:1", "root pem", "keys 1"];
         Assert.Superset(expected.ToHashSet(), _world.Observer.Events.ToHashSet());

@@ -31,7 +31,8 @@ public sealed class SessionMachineTests
             o => Assert.Equal("s1", Assert.IsType<SessionOutput.Opened>(o).SessionId),
             o => Assert.Equal("s1", Assert.IsType<SessionOutput.SendHeartbeat>(o).SessionId),
             o => Assert.IsType<SessionOutput.OpenSubscriptions>(o),
-            o => Assert.Equal("s1", Assert.IsType<SessionOutput.OpenAssignments>(o).SessionId));
+            o => Assert.Equal("s1", Assert.IsType<SessionOutput.OpenAssignments>(o).SessionId)
+        );
         Assert.True(_machine.IsOpen);
     }
 
@@ -255,7 +256,8 @@ public sealed class SessionMachineTests
             o => Assert.Equal(2, Assert.IsType<SessionOutput.ManagersChanged>(o).Managers.Count),
             o => Assert.Equal("root", Assert.IsType<SessionOutput.RootCaChanged>(o).Pem.ToStringUtf8()),
             o => Assert.Equal("node-1", Assert.IsType<SessionOutput.NodeChanged>(o).Node.Id),
-            o => Assert.Single(Assert.IsType<SessionOutput.KeysChanged>(o).Keys));
+            o => Assert.Single(Assert.IsType<SessionOutput.KeysChanged>(o).Keys)
+        );
         Assert.Empty(Step(new SessionInput.MessageReceived(epoch, message.Clone())));
 
         SessionMessage promoted = message.Clone();
@@ -336,8 +338,10 @@ public sealed class SessionMachineTests
 
     private void Fail(int epoch) => Lost(epoch, out _);
 
-    private void Lost(int epoch, out SessionOutput.Lost lost) => lost = Assert.IsType<SessionOutput.Lost>(
-        Step(new SessionInput.PartEnded(epoch, SessionPart.Session, StatusCode.Unavailable, "gone"))[^1]);
+    private void Lost(int epoch, out SessionOutput.Lost lost) =>
+        lost = Assert.IsType<SessionOutput.Lost>(
+            Step(new SessionInput.PartEnded(epoch, SessionPart.Session, StatusCode.Unavailable, "gone"))[^1]
+        );
 
     private SessionOutput.Open NextOpen()
     {

@@ -19,12 +19,15 @@ public sealed class AgentReportTests
         _manager.Assign([.. Enumerable.Range(0, 1000).Select(static i => Samples.Put(Samples.Task($"t{i}")))]);
         _world.Start();
         _world.Until(
-            () => _manager.Sessions.Count > 0
-                && _manager.Session.Reports.SelectMany(static report => report.Updates)
+            () =>
+                _manager.Sessions.Count > 0
+                && _manager
+                    .Session.Reports.SelectMany(static report => report.Updates)
                     .Where(static update => update.Status.State == TaskState.Running)
                     .DistinctBy(static update => update.TaskId)
                     .Count() == 1000,
-            "all tasks to run");
+            "all tasks to run"
+        );
         Assert.InRange(_manager.Session.Reports.Count, 1, 100);
     }
 
@@ -32,7 +35,8 @@ public sealed class AgentReportTests
     public void Reports_OneRejectedOneLost_TheOthersArrive()
     {
         int unavailable = 3;
-        _manager.ReportFailure = report => unavailable-- > 0 ? new Status(StatusCode.Unavailable, "no leader")
+        _manager.ReportFailure = report =>
+            unavailable-- > 0 ? new Status(StatusCode.Unavailable, "no leader")
             : report.Updates.Any(static update => update.TaskId == "t2") ? new Status(StatusCode.PermissionDenied, "not yours")
             : null;
         _manager.Assign(Samples.Put(Samples.Task("t1")), Samples.Put(Samples.Task("t2")), Samples.Put(Samples.Task("t3")));

@@ -101,59 +101,62 @@ public sealed class StatusReporterCoreTests
     [Fact]
     public void AnyHistory_EveryLatestStatusIsAcknowledgedInTheEnd()
     {
-        Gen.Select(Gen.Int[0, 6], Gen.Int[0, 5]).Array[0, 60].Sample(steps =>
-        {
-            var core = new StatusReporterCore(2);
-            Dictionary<string, ClusterTaskStatus> latest = [], acknowledged = [];
-            IReadOnlyList<(string TaskId, ClusterTaskStatus Status)>? batch = null;
-            foreach ((int what, int id) in steps)
+        Gen.Select(Gen.Int[0, 6], Gen.Int[0, 5])
+            .Array[0, 60]
+            .Sample(steps =>
             {
-                switch (what)
+                var core = new StatusReporterCore(2);
+                Dictionary<string, ClusterTaskStatus> latest = [],
+                    acknowledged = [];
+                IReadOnlyList<(string TaskId, ClusterTaskStatus Status)>? batch = null;
+                foreach ((int what, int id) in steps)
                 {
-                    case 0 or 1:
-                        core.Set($"{id}", latest[$"{id}"] = new ClusterTaskStatus());
-                        break;
-                    case 2:
-                        core.Remove($"{id}");
-                        latest.Remove($"{id}");
-                        break;
-                    case 3:
-                        core.SessionLost();
-                        batch = null;
-                        break;
-                    case 4:
-                        core.SessionLost();
-                        core.SessionOpened();
-                        (batch, acknowledged) = (null, []);
-                        break;
-                    case 5 when batch is not null:
-                        core.BatchFailed();
-                        batch = null;
-                        break;
-                    default:
-                        batch = core.TryTakeBatch() ?? batch;
-                        break;
-                }
-            }
-
-            core.SessionLost();
-            core.SessionOpened();
-            acknowledged = [];
-            while (core.TryTakeBatch() is { } last)
-            {
-                Assert.InRange(last.Count, 1, 2);
-                foreach ((string id, ClusterTaskStatus status) in last)
-                {
-                    acknowledged[id] = status;
+                    switch (what)
+                    {
+                        case 0 or 1:
+                            core.Set($"{id}", latest[$"{id}"] = new ClusterTaskStatus());
+                            break;
+                        case 2:
+                            core.Remove($"{id}");
+                            latest.Remove($"{id}");
+                            break;
+                        case 3:
+                            core.SessionLost();
+                            batch = null;
+                            break;
+                        case 4:
+                            core.SessionLost();
+                            core.SessionOpened();
+                            (batch, acknowledged) = (null, []);
+                            break;
+                        case 5 when batch is not null:
+                            core.BatchFailed();
+                            batch = null;
+                            break;
+                        default:
+                            batch = core.TryTakeBatch() ?? batch;
+                            break;
+                    }
                 }
 
-                core.BatchAcknowledged();
-            }
+                core.SessionLost();
+                core.SessionOpened();
+                acknowledged = [];
+                while (core.TryTakeBatch() is { } last)
+                {
+                    Assert.InRange(last.Count, 1, 2);
+                    foreach ((string id, ClusterTaskStatus status) in last)
+                    {
+                        acknowledged[id] = status;
+                    }
 
-            Assert.True(core.IsAllReported);
-            Assert.Equal(latest.Count, acknowledged.Count);
-            Assert.All(latest, pair => Assert.Same(pair.Value, acknowledged[pair.Key]));
-        });
+                    core.BatchAcknowledged();
+                }
+
+                Assert.True(core.IsAllReported);
+                Assert.Equal(latest.Count, acknowledged.Count);
+                Assert.All(latest, pair => Assert.Same(pair.Value, acknowledged[pair.Key]));
+            });
     }
 
     private void Set(params string[] ids)

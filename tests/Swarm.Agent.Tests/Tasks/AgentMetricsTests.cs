@@ -58,12 +58,14 @@ public sealed class AgentMetricsTests
         _world.Stop(drain: true);
 
         Assert.Equal(["swarm.task.prepare", "swarm.task.start", "swarm.task.shutdown"], ended);
-        Assert.All(
-            (string[])["prepare", "start", "shutdown"],
-            o => Assert.NotEmpty(durations.Read(("operation", o), ("outcome", "succeeded"))));
+        Assert.All((string[])["prepare", "start", "shutdown"], o =>
+            Assert.NotEmpty(durations.Read(("operation", o), ("outcome", "succeeded")))
+        );
     }
 
-    private void Until(params (TaskState State, int Count)[] expected) => _world.Until(
-        () => _world.Agent.TaskCounts.Select(static c => (c.Key, c.Value)).SequenceEqual(expected),
-        $"the counts {string.Join(' ', expected)}");
+    private void Until(params (TaskState State, int Count)[] expected) =>
+        _world.Until(
+            () => _world.Agent.TaskCounts.Select(static c => (c.Key, c.Value)).SequenceEqual(expected),
+            $"the counts {string.Join(' ', expected)}"
+        );
 }

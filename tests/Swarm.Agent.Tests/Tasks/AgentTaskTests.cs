@@ -45,14 +45,18 @@ public sealed class AgentTaskTests
     {
         var isNeeded = new TaskCompletionSource();
         _world.Executors = [new InProcessExecutor(_world.Loop.AddHost("work")).Register("read", async (context, _) =>
-        {
-            await isNeeded.Task;
-            Assert.NotNull(context.GetSecret("password"));
-        })];
+            {
+                await isNeeded.Task;
+                Assert.NotNull(context.GetSecret("password"));
+            })];
         ClusterTask task = Samples.Task("t1");
         task.Spec.Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "read" });
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret });
-        var secret = new Secret { Id = "x.t1", Spec = new SecretSpec { Annotations = new Annotations { Name = "password" } } };
+        var secret = new Secret
+        {
+            Id = "x.t1",
+            Spec = new SecretSpec { Annotations = new Annotations { Name = "password" } },
+        };
         _manager.Assign(Samples.Put(task), Samples.Put(secret));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);

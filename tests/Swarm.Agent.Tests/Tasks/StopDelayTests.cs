@@ -49,8 +49,7 @@ public sealed class StopDelayTests
     public void Assignments_FirstStopFails_IsRepeatedWithoutTheDelay()
     {
         ClusterTask task = Start("30");
-        _world.Executor.Failures["shutdown t1"] =
-            new([new TaskControllerException(TaskControllerErrorKind.Temporary, "busy")]);
+        _world.Executor.Failures["shutdown t1"] = new([new TaskControllerException(TaskControllerErrorKind.Temporary, "busy")]);
 
         Stop(task);
         _world.For(TimeSpan.FromSeconds(35));
@@ -84,6 +83,6 @@ public sealed class StopDelayTests
         return task;
     }
 
-    private void Stop(ClusterTask task) => _manager.Session.Assignments[^1].Send(
-        Samples.Incremental("1", "2", Samples.Put(task.WithDesiredState(TaskState.Shutdown))));
+    private void Stop(ClusterTask task) =>
+        _manager.Session.Assignments[^1].Send(Samples.Incremental("1", "2", Samples.Put(task.WithDesiredState(TaskState.Shutdown))));
 }

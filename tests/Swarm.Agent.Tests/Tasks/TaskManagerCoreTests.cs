@@ -245,47 +245,49 @@ public sealed class TaskManagerCoreTests
     {
         // Each number is the count of steps before a crash of the agent. The store keeps the saved tasks, and the started work keeps
         // running.
-        Gen.Int[0, 12].Array[1, 8].Sample(lives =>
-        {
-            StoredTask? disk = null;
-            int starts = 0;
-            bool works = false;
-            TaskState highest = TaskState.New;
-            foreach (int steps in lives.Append(40))
+        Gen.Int[0, 12]
+            .Array[1, 8]
+            .Sample(lives =>
             {
-                var core = new TaskManagerCore(disk ?? new StoredTask(Samples.Task("t1"), null, true), disk is not null, Second);
-                core.ControllerCreated();
-                for (int i = 0; i < steps; i++)
+                StoredTask? disk = null;
+                int starts = 0;
+                bool works = false;
+                TaskState highest = TaskState.New;
+                foreach (int steps in lives.Append(40))
                 {
-                    TaskStep step = core.Next(_now);
-                    if (step.Kind == TaskStepKind.Save)
+                    var core = new TaskManagerCore(disk ?? new StoredTask(Samples.Task("t1"), null, true), disk is not null, Second);
+                    core.ControllerCreated();
+                    for (int i = 0; i < steps; i++)
                     {
-                        disk = step.Value;
-                        Assert.True(disk!.Status!.State >= highest);
-                        highest = disk.Status.State;
-                        core.Saved(disk);
-                    }
-                    else if (step is { Kind: TaskStepKind.Operate, Operation: TaskOperation.Wait })
-                    {
-                        break;
-                    }
-                    else if (step.Kind == TaskStepKind.Operate)
-                    {
-                        if (step.Operation == TaskOperation.Start && !works)
+                        TaskStep step = core.Next(_now);
+                        if (step.Kind == TaskStepKind.Save)
                         {
-                            starts++;
-                            works = true;
+                            disk = step.Value;
+                            Assert.True(disk!.Status!.State >= highest);
+                            highest = disk.Status.State;
+                            core.Saved(disk);
                         }
+                        else if (step is { Kind: TaskStepKind.Operate, Operation: TaskOperation.Wait })
+                        {
+                            break;
+                        }
+                        else if (step.Kind == TaskStepKind.Operate)
+                        {
+                            if (step.Operation == TaskOperation.Start && !works)
+                            {
+                                starts++;
+                                works = true;
+                            }
 
-                        TaskState onDisk = disk!.Status!.State;
-                        Assert.True(step.Operation != TaskOperation.Start || onDisk == TaskState.Starting);
-                        core.Ended(TaskOutcome.Success(step.Operation), false, default, _now);
+                            TaskState onDisk = disk!.Status!.State;
+                            Assert.True(step.Operation != TaskOperation.Start || onDisk == TaskState.Starting);
+                            core.Ended(TaskOutcome.Success(step.Operation), false, default, _now);
+                        }
                     }
                 }
-            }
 
-            Assert.Equal((1, TaskState.Running), (starts, highest));
-        });
+                Assert.Equal((1, TaskState.Running), (starts, highest));
+            });
     }
 
     private static StoredTask Stored(TaskState state) => new(Samples.Task("t1"), new ClusterTaskStatus { State = state }, true);

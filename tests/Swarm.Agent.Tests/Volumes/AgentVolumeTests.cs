@@ -85,7 +85,11 @@ public sealed class AgentVolumeTests
 
         _world.Until(() => Last?.State == TaskState.Rejected, "the task to be rejected", TimeSpan.FromMinutes(10));
 
-        Assert.Contains("volume data is not available on this node: simulated error of 'stage data node-1'", Last!.Err, StringComparison.Ordinal);
+        Assert.Contains(
+            "volume data is not available on this node: simulated error of 'stage data node-1'",
+            Last!.Err,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -164,7 +168,9 @@ public sealed class AgentVolumeTests
         _manager.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
         _world.OtherStore.WriteAsync(
-            [new("t1", new StoredTask(CreateTask(), new ClusterTaskStatus { State = TaskState.Starting }, true))], CancellationToken.None);
+            [new("t1", new StoredTask(CreateTask(), new ClusterTaskStatus { State = TaskState.Starting }, true))],
+            CancellationToken.None
+        );
         _world.Start();
         _world.For(_world.Options.VolumeTimeout * 3);
 
@@ -218,10 +224,14 @@ public sealed class AgentVolumeTests
     {
         var controller = new Csi.Controller.ControllerClient(_storage.CreatePlugins("leader").Find(SimulatedStorage.PluginName)!);
         controller.CreateVolume(new Csi.CreateVolumeRequest { Name = "data" });
-        controller.ControllerPublishVolume(new Csi.ControllerPublishVolumeRequest
-        {
-            VolumeId = "data", NodeId = Node, VolumeCapability = CsiMessages.ToCapability(null),
-        });
+        controller.ControllerPublishVolume(
+            new Csi.ControllerPublishVolumeRequest
+            {
+                VolumeId = "data",
+                NodeId = Node,
+                VolumeCapability = CsiMessages.ToCapability(null),
+            }
+        );
     }
 
     private void Assign(params AssignmentChange[] changes) => _manager.Assigned = () => Samples.Complete("1", changes);

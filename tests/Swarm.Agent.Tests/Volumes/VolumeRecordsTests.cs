@@ -20,8 +20,7 @@ public sealed class VolumeRecordsTests : IDisposable
         Save(new VolumeAssignment { Id = "a" });
         Save(new VolumeAssignment { Id = "b", VolumeId = "new" });
 
-        Assert.Equal(
-            [new VolumeAssignment { Id = "a" }, new VolumeAssignment { Id = "b", VolumeId = "new" }], Load(_directory));
+        Assert.Equal([new VolumeAssignment { Id = "a" }, new VolumeAssignment { Id = "b", VolumeId = "new" }], Load(_directory));
         Assert.Empty(_errors);
     }
 

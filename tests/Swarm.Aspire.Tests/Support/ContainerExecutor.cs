@@ -29,10 +29,14 @@ internal sealed class ContainerExecutor() : ExecutorBase(RuntimePlugins.Docker),
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    public Task<IReadOnlyList<NodeImage>> ListAsync(string? name = null, bool withLayers = false, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<NodeImage>>(
-        [
-            .. _images.Where(i => string.IsNullOrEmpty(name) || i.Key == name || i.Key.StartsWith(name + ":", StringComparison.Ordinal))
+    public Task<IReadOnlyList<NodeImage>> ListAsync(
+        string? name = null,
+        bool withLayers = false,
+        CancellationToken cancellationToken = default
+    ) =>
+        Task.FromResult<IReadOnlyList<NodeImage>>([
+            .. _images
+                .Where(i => string.IsNullOrEmpty(name) || i.Key == name || i.Key.StartsWith(name + ":", StringComparison.Ordinal))
                 .Select(static i => i.Value),
         ]);
 

@@ -16,7 +16,8 @@ internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, i
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
+        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
+    )
     {
         if (request is not ListImagesRequest list || !selects(list) || Calls == max)
         {
@@ -29,7 +30,8 @@ internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, i
             Task.FromResult(new Metadata()),
             static () => Status.DefaultSuccess,
             static () => [],
-            static () => { });
+            static () => { }
+        );
     }
 
     private sealed class InterruptedStream<T> : IAsyncStreamReader<T>

@@ -57,16 +57,27 @@ internal sealed class TestApplication : IDisposable
     /// <exception cref="InvalidOperationException">A step failed. The message contains its errors.</exception>
     public async Task RunAsync(string step, Action<IDistributedApplicationBuilder> configure)
     {
-        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions
-        {
-            Args =
-            [
-                "--operation", "publish", "--step", step, "--output-path", Output, "--yes", "true", "--clear-cache", "true",
-                .. HasPassword ? ["--Parameters:cache-password", Password] : Array.Empty<string>(),
-            ],
-            ProjectDirectory = _directory,
-            DisableDashboard = true,
-        });
+        IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(
+            new DistributedApplicationOptions
+            {
+                Args =
+                [
+                    "--operation",
+                    "publish",
+                    "--step",
+                    step,
+                    "--output-path",
+                    Output,
+                    "--yes",
+                    "true",
+                    "--clear-cache",
+                    "true",
+                    .. HasPassword ? ["--Parameters:cache-password", Password] : Array.Empty<string>(),
+                ],
+                ProjectDirectory = _directory,
+                DisableDashboard = true,
+            }
+        );
         configure(builder);
         var errors = new ErrorLog();
         builder.Services.AddSingleton<ILoggerProvider>(errors);
@@ -117,7 +128,12 @@ internal sealed class TestApplication : IDisposable
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (IsEnabled(logLevel))
             {
@@ -128,9 +144,7 @@ internal sealed class TestApplication : IDisposable
             }
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     // The real one writes to the home directory.

@@ -37,7 +37,10 @@ public sealed class BackupTests : IDisposable
         RestoreSummary restored = await to.Client.Backups.RestoreAsync(Path, new RestoreBackupOptions { Key = key }, Cancellation);
 
         Assert.Equal(RandomStore.Content(from.Writer.Committed), RandomStore.Content(to.Writer.Committed));
-        Assert.Equal(("old-one", "default", from.Writer.Committed.Index, isSealed), (saved.ClusterId, saved.ClusterName, saved.Index, saved.IsEncrypted));
+        Assert.Equal(
+            ("old-one", "default", from.Writer.Committed.Index, isSealed),
+            (saved.ClusterId, saved.ClusterName, saved.Index, saved.IsEncrypted)
+        );
         Assert.Equal((ulong)saved.Counts.Sum(static c => c.Value), restored.Restored);
         Assert.Equal(new FileInfo(Path).Length, saved.Bytes);
         Assert.Equal("host-1", Assert.Single(saved.Nodes).Description.Hostname);
@@ -67,7 +70,11 @@ public sealed class BackupTests : IDisposable
         }
 
         await CheckDamagedAsync([.. whole, 0]);
-        Assert.Contains("is incomplete", (await CheckDamagedAsync(whole[..(whole.Length - LastFrame(whole))])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "is incomplete",
+            (await CheckDamagedAsync(whole[..(whole.Length - LastFrame(whole))])).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -118,7 +125,11 @@ public sealed class BackupTests : IDisposable
         RecomputeHashes(newer);
 
         Assert.Contains("format version 2", (await CheckDamagedAsync(newer)).Message, StringComparison.Ordinal);
-        Assert.Contains("is not a backup", (await CheckDamagedAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "is not a backup",
+            (await CheckDamagedAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message,
+            StringComparison.Ordinal
+        );
         Assert.Contains("is not a backup", (await CheckDamagedAsync([])).Message, StringComparison.Ordinal);
         SwarmException missing = await Assert.ThrowsAsync<SwarmException>(() => BackupFile.CheckAsync(Path + "x", null, Cancellation));
         Assert.Equal(SwarmErrorCode.NotFound, missing.Code);
@@ -132,14 +143,18 @@ public sealed class BackupTests : IDisposable
 
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, null, Cancellation));
         Assert.Equal(SwarmErrorCode.AlreadyExists, rejected.Code);
-        await Assert.ThrowsAsync<SwarmException>(() => Cut(from, 2).SaveAsync(Path, new SaveBackupOptions { Overwrite = true }, Cancellation));
+        await Assert.ThrowsAsync<SwarmException>(() =>
+            Cut(from, 2).SaveAsync(Path, new SaveBackupOptions { Overwrite = true }, Cancellation)
+        );
         Assert.Equal("precious", await File.ReadAllTextAsync(Path, Cancellation));
         OnlyTheFile();
 
         await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Overwrite = true }, Cancellation);
         await BackupFile.CheckAsync(Path, null, Cancellation);
         OnlyTheFile();
-        SwarmException directory = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(_directory, null, Cancellation));
+        SwarmException directory = await Assert.ThrowsAsync<SwarmException>(() =>
+            from.Client.Backups.SaveAsync(_directory, null, Cancellation)
+        );
         Assert.Contains("is a directory", directory.Message, StringComparison.Ordinal);
     }
 
@@ -190,9 +205,15 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await OldClusterAsync(3, new BackupOptions { MaxPartBytes = 1024 });
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => Cut(from, parts, quietly).SaveAsync(Path, null, Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            Cut(from, parts, quietly).SaveAsync(Path, null, Cancellation)
+        );
 
-        Assert.Contains(quietly ? "stopped in the middle" : "the connection was lost. No backup was written", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            quietly ? "stopped in the middle" : "the connection was lost. No backup was written",
+            error.Message,
+            StringComparison.Ordinal
+        );
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
     }
 
@@ -220,8 +241,8 @@ public sealed class BackupTests : IDisposable
                 await to.Client.Backups.RestoreAsync(Path, null, Cancellation);
                 break;
             }
-            catch (SwarmException e) when (
-                e.Message.Contains("another restore is in progress", StringComparison.Ordinal) && watch.Elapsed < TestLimits.Hang)
+            catch (SwarmException e)
+                when (e.Message.Contains("another restore is in progress", StringComparison.Ordinal) && watch.Elapsed < TestLimits.Hang)
             {
                 await Task.Yield();
             }
@@ -270,7 +291,8 @@ public sealed class BackupTests : IDisposable
         int objects = RandomStore.Content(from.Writer.Committed).Count;
         Assert.Equal(
             $"{objects} objects restored from cluster default (old-one), 0 already existed\n",
-            (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output);
+            (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output
+        );
         string again = (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output;
         Assert.EndsWith($"{objects} already existed\n", again, StringComparison.Ordinal);
         string service = to.Writer.Committed.All<Service>().First().Id;
@@ -311,7 +333,11 @@ public sealed class BackupTests : IDisposable
 
     private void OnlyTheFile() => Assert.Equal([Path], Directory.EnumerateFileSystemEntries(_directory));
 
-    private static async Task<SwarmException> CheckDamagedAsync(byte[] bytes, BackupKey? key = null, SwarmErrorCode code = SwarmErrorCode.InvalidArgument)
+    private static async Task<SwarmException> CheckDamagedAsync(
+        byte[] bytes,
+        BackupKey? key = null,
+        SwarmErrorCode code = SwarmErrorCode.InvalidArgument
+    )
     {
         using var file = new MemoryStream(bytes);
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => BackupFile.CheckAsync(file, "x.backup", key, Cancellation));
@@ -341,7 +367,7 @@ public sealed class BackupTests : IDisposable
     private static void RecomputeHashes(byte[] file)
     {
         SHA256.HashData(file.AsSpan(0, 36)).CopyTo(file, 36);
-        for (int at = 36 + 32; at < file.Length;)
+        for (int at = 36 + 32; at < file.Length; )
         {
             int end = at + 4 + BinaryPrimitives.ReadInt32LittleEndian(file.AsSpan(at));
             SHA256.HashData(file.AsSpan(0, end)).CopyTo(file, end);

@@ -10,29 +10,33 @@ namespace Swarm.Client.Tests.Backup;
 internal sealed class InterruptingInterceptor(int messages, bool quietly = false) : Interceptor
 {
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
+    )
     {
         AsyncServerStreamingCall<TResponse> call = continuation(request, context);
         return new AsyncServerStreamingCall<TResponse>(
-            new CutReader<TResponse>(call.ResponseStream, messages, quietly), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
-    }
-
-    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        ClientInterceptorContext<TRequest, TResponse> context, AsyncClientStreamingCallContinuation<TRequest, TResponse> continuation)
-    {
-        AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
-        var answer = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-        return new AsyncClientStreamingCall<TRequest, TResponse>(
-            new CutWriter<TRequest>(call.RequestStream, messages, () =>
-            {
-                call.Dispose();
-                answer.SetException(Lost());
-            }),
-            answer.Task,
+            new CutReader<TResponse>(call.ResponseStream, messages, quietly),
             call.ResponseHeadersAsync,
             call.GetStatus,
             call.GetTrailers,
-            call.Dispose);
+            call.Dispose
+        );
+    }
+
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncClientStreamingCallContinuation<TRequest, TResponse> continuation
+    )
+    {
+        AsyncClientStreamingCall<TRequest, TResponse> call = continuation(context);
+        var answer = new TaskCompletionSource<TResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
+        return new AsyncClientStreamingCall<TRequest, TResponse>(new CutWriter<TRequest>(call.RequestStream, messages, () =>
+            {
+                call.Dispose();
+                answer.SetException(Lost());
+            }), answer.Task, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
     }
 
     private static RpcException Lost() => new(new Status(StatusCode.Unavailable, "the connection was lost"));
@@ -43,16 +47,21 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
 
         public T Current => inner.Current;
 
-        public Task<bool> MoveNext(CancellationToken cancellationToken) => _left-- > 0
-            ? inner.MoveNext(cancellationToken)
-            : quietly ? Task.FromResult(false) : Task.FromException<bool>(Lost());
+        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            _left-- > 0 ? inner.MoveNext(cancellationToken)
+            : quietly ? Task.FromResult(false)
+            : Task.FromException<bool>(Lost());
     }
 
     private sealed class CutWriter<T>(IClientStreamWriter<T> inner, int left, Action cut) : IClientStreamWriter<T>
     {
         private int _left = left;
 
-        public WriteOptions? WriteOptions { get => inner.WriteOptions; set => inner.WriteOptions = value; }
+        public WriteOptions? WriteOptions
+        {
+            get => inner.WriteOptions;
+            set => inner.WriteOptions = value;
+        }
 
         public Task WriteAsync(T message)
         {

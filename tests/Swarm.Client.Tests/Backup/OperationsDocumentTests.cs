@@ -15,7 +15,13 @@ public sealed partial class OperationsDocumentTests
     public void Commands_OfSwarmctl_AreKnown()
     {
         using var output = new StringWriter();
-        var cli = new Cli(output, output, TimeProvider.System, static _ => throw new InvalidOperationException("Nothing is run here."), live: false);
+        var cli = new Cli(
+            output,
+            output,
+            TimeProvider.System,
+            static _ => throw new InvalidOperationException("Nothing is run here."),
+            live: false
+        );
         string[] commands = [.. Commands(Text())];
 
         Assert.True(commands.Length > 20);
@@ -31,7 +37,11 @@ public sealed partial class OperationsDocumentTests
             string chapter = Text().Split("\n## ").Single(static c => c.StartsWith("Backup and restore\n", StringComparison.Ordinal));
             string[] commands = [.. Commands(chapter)];
             Assert.Equal(["backup", "restore", "restore", "service"], commands.Select(static c => c.Split(' ')[1]));
-            await File.WriteAllTextAsync(Path.Combine(directory, "backup.key"), "what openssl would have made\n", TestContext.Current.CancellationToken);
+            await File.WriteAllTextAsync(
+                Path.Combine(directory, "backup.key"),
+                "what openssl would have made\n",
+                TestContext.Current.CancellationToken
+            );
             await using TestManager old = await TestManager.StartAsync();
             await old.WriteAsync(static tx => RandomStore.Fill(tx, RandomStore.Cluster("old-one"), RandomStore.Objects(4)));
             await using TestManager fresh = await TestManager.StartAsync();
@@ -40,8 +50,10 @@ public sealed partial class OperationsDocumentTests
             foreach (string command in commands)
             {
                 TestManager manager = command == commands[0] ? old : fresh;
-                string[] words = command.Replace("cluster.backup", Path.Combine(directory, "cluster.backup"), StringComparison.Ordinal)
-                    .Replace("backup.key", Path.Combine(directory, "backup.key"), StringComparison.Ordinal).Split(' ');
+                string[] words = command
+                    .Replace("cluster.backup", Path.Combine(directory, "cluster.backup"), StringComparison.Ordinal)
+                    .Replace("backup.key", Path.Combine(directory, "backup.key"), StringComparison.Ordinal)
+                    .Split(' ');
                 (await manager.CtlAsync(words[1..])).Succeeded();
             }
 
@@ -54,9 +66,11 @@ public sealed partial class OperationsDocumentTests
         }
     }
 
-    private static IEnumerable<string> Commands(string text) => Block().Matches(text)
-        .SelectMany(static m => m.Groups[1].Value.Split('\n'))
-        .Where(static l => l.StartsWith("swarmctl ", StringComparison.Ordinal));
+    private static IEnumerable<string> Commands(string text) =>
+        Block()
+            .Matches(text)
+            .SelectMany(static m => m.Groups[1].Value.Split('\n'))
+            .Where(static l => l.StartsWith("swarmctl ", StringComparison.Ordinal));
 
     private static string Text()
     {

@@ -13,7 +13,8 @@ public sealed class ClientFileTests : IDisposable
     private readonly ClientFile _file = new(
         "alice",
         ["10.0.0.1:4242", "manager.example:4242", "10.0.0.1:4242"],
-        Ca.IssueClientCredentials("id", isReadOnly: true, "cluster1", TimeSpan.FromDays(1), DateTimeOffset.UtcNow));
+        Ca.IssueClientCredentials("id", isReadOnly: true, "cluster1", TimeSpan.FromDays(1), DateTimeOffset.UtcNow)
+    );
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
 

@@ -50,14 +50,16 @@ public sealed class ComposeFileTests
         Assert.Equal([("st_two", "/data"), ("", "/cache")], container.Mounts.Select(static m => (m.Source, m.Target)));
         Assert.Equal(["1.1.1.1", "8.8.8.8"], container.DnsConfig.Nameservers);
         Assert.Equal([StackLabels.Namespace], container.Labels.Keys);
-        Assert.Equal((2UL, 64L << 20, 2_000_000_000L), (web.Replicated.Replicas, web.Task.Resources.Limits.MemoryBytes, web.Task.Resources.Limits.NanoCpus));
+        Assert.Equal(
+            (2UL, 64L << 20, 2_000_000_000L),
+            (web.Replicated.Replicas, web.Task.Resources.Limits.MemoryBytes, web.Task.Resources.Limits.NanoCpus)
+        );
     }
 
     [Fact]
     public void Load_Override_ReplacesInsteadOfMerging()
     {
-        Stack stack = Load(
-        [
+        Stack stack = Load([
             "services: { web: { image: nginx, ports: ['80:80'], environment: { A: 1 } } }",
             "services: { web: { ports: !override ['81:81'], environment: !override { B: 2 } } }",
         ]);
@@ -89,7 +91,11 @@ public sealed class ComposeFileTests
                 volumes: [/cache]
             """;
         ComposeOptions options = Composed.With(
-            ("1.yml", First), ("2.yml", "services:\n  web:\n    " + keys + "\n"), ("web.env", "A=1\n"), ("other.env", "C=1\n"));
+            ("1.yml", First),
+            ("2.yml", "services:\n  web:\n    " + keys + "\n"),
+            ("web.env", "A=1\n"),
+            ("other.env", "C=1\n")
+        );
 
         ServiceSpec web = Assert.Single(ComposeFile.Load("st", ["/app/1.yml", "/app/2.yml"], options).Services);
 
@@ -97,7 +103,8 @@ public sealed class ComposeFileTests
         string mounts = string.Join(' ', container.Mounts.Select(static m => m.Target));
         Assert.Equal(
             expected,
-            $"{web.Replicated.Replicas} replicas, {web.Task.Resources.Limits.MemoryBytes >> 20} MiB: {string.Join(' ', container.Env)}: {mounts}");
+            $"{web.Replicated.Replicas} replicas, {web.Task.Resources.Limits.MemoryBytes >> 20} MiB: {string.Join(' ', container.Env)}: {mounts}"
+        );
     }
 
     [Theory]
@@ -116,7 +123,8 @@ public sealed class ComposeFileTests
 
         Assert.Equal(
             [expected, expected],
-            stack.Services.Select(static s => string.Join(' ', s.Task.Container.Mounts.Select(static m => m.Target))));
+            stack.Services.Select(static s => string.Join(' ', s.Task.Container.Mounts.Select(static m => m.Target)))
+        );
     }
 
     // Values below x- keys have no long form.
@@ -126,7 +134,9 @@ public sealed class ComposeFileTests
     public void Format_ExtensionsWithDifferentForms_UsesTheLaterValue(string first, string second)
     {
         ComposeOptions options = Composed.With(
-            ("1.yml", $"x-common: {{ depends_on: {first} }}"), ("2.yml", $"x-common: {{ depends_on: {second} }}"));
+            ("1.yml", $"x-common: {{ depends_on: {first} }}"),
+            ("2.yml", $"x-common: {{ depends_on: {second} }}")
+        );
 
         Assert.Equal(ComposeFile.Format(["/app/2.yml"], options), ComposeFile.Format(["/app/1.yml", "/app/2.yml"], options));
     }
@@ -137,7 +147,8 @@ public sealed class ComposeFileTests
         ComposeOptions options = Composed.With(
             ("1.yml", "services: { web: { image: nginx, environment: { A: 1 }, volumes: [/cache] } }"),
             ("2.yml", "services: { web: { environment: !override { B: 1 }, env_file: c.env, volumes: !reset [], tmpfs: /run } }"),
-            ("c.env", "C=1\n"));
+            ("c.env", "C=1\n")
+        );
 
         ContainerSpec container = Assert.Single(ComposeFile.Load("st", ["/app/1.yml", "/app/2.yml"], options).Services).Task.Container;
 
@@ -272,7 +283,8 @@ public sealed class ComposeFileTests
         Stack stack = Composed.Read(Text);
 
         Assert.Equal(
-            ExpectedSpec.Parse<ServiceSpec>("""
+            ExpectedSpec.Parse<ServiceSpec>(
+                """
                 {
                   "annotations": { "name": "st_web", "labels": { "com.docker.stack.namespace": "st" } },
                   "task": {
@@ -291,15 +303,18 @@ public sealed class ComposeFileTests
                   "replicated": { "replicas": 1 },
                   "endpoint": {}
                 }
-                """),
-            stack.Services[0]);
+                """
+            ),
+            stack.Services[0]
+        );
         Assert.Empty(stack.Networks);
         Assert.Equal(
             [
                 "compose.yml:8: services.web.tty: this key is ignored: it works only for containers",
                 "compose.yml:7: services.web.volumes: this mount is ignored: a process uses the files of its node",
             ],
-            stack.Warnings.Select(static w => w.ToString()));
+            stack.Warnings.Select(static w => w.ToString())
+        );
     }
 
     [Fact]
@@ -324,7 +339,8 @@ public sealed class ComposeFileTests
                 "compose.yml:6: services.web.deploy.resources.reservations.devices: this key is ignored: declare the devices as resources of their nodes, and use generic_resources",
                 "compose.yml:8: networks.default.enable_ipv4: this key is ignored: tasks always have an IPv4 address",
             ],
-            Composed.Read(Text).Warnings.Select(static w => w.ToString()));
+            Composed.Read(Text).Warnings.Select(static w => w.ToString())
+        );
     }
 
     [Fact]
@@ -341,7 +357,9 @@ public sealed class ComposeFileTests
         Stack stack = Composed.Read(Text);
 
         Assert.Equal(
-            ["Network shared", "Secret pw", "Config site-2", "Config account"], stack.External.Select(static e => $"{e.Kind} {e.Name}"));
+            ["Network shared", "Secret pw", "Config site-2", "Config account"],
+            stack.External.Select(static e => $"{e.Kind} {e.Name}")
+        );
         Assert.Empty(stack.Networks.Concat<IMessage>(stack.Secrets).Concat(stack.Configs));
     }
 
@@ -376,8 +394,7 @@ public sealed class ComposeFileTests
             """;
         Assert.Equal(expected, ComposeFile.Format(["/app/compose.yml"], options));
         options.KeepVariables = true;
-        Assert.Equal(
-            expected.Replace("1.27", "${TAG}", StringComparison.Ordinal), ComposeFile.Format(["/app/compose.yml"], options));
+        Assert.Equal(expected.Replace("1.27", "${TAG}", StringComparison.Ordinal), ComposeFile.Format(["/app/compose.yml"], options));
     }
 
     [Fact]
@@ -427,7 +444,11 @@ public sealed class ComposeFileTests
         ComposeOptions options = Composed.With(("a.env", $"FIRST=1\nTEXT = {value}\nexport LAST: 2\nTAG\n"));
         options.VariableFiles = ["/app/a.env"];
 
-        Stack stack = ComposeFile.Parse("st", "services: { web: { image: 'nginx:${LAST}${TAG}', environment: { TEXT: '${TEXT}' } } }", options);
+        Stack stack = ComposeFile.Parse(
+            "st",
+            "services: { web: { image: 'nginx:${LAST}${TAG}', environment: { TEXT: '${TEXT}' } } }",
+            options
+        );
 
         ContainerSpec web = stack.Services[0].Task.Container;
         Assert.Equal(("nginx:21.27", "TEXT=" + expected), (web.Image, web.Env[0]));
@@ -456,7 +477,8 @@ public sealed class ComposeFileTests
             (".env", "WEB=1\nDB=2"),
             ("db/compose.yml", "services: { db: { image: 'postgres:${DB:-none}${NEW:-}' } }"),
             ("db/.env", "DB=3\nNEW=-new"),
-            ("other.env", "DB=4"));
+            ("other.env", "DB=4")
+        );
 
         Assert.Equal("nginx:1 postgres:2-new", GetImages());
         options.VariableFiles = ["/app/other.env"];
@@ -464,9 +486,14 @@ public sealed class ComposeFileTests
         options.VariableFiles = [];
         Assert.Equal("nginx:none postgres:3-new", GetImages());
 
-        string GetImages() => string.Join(' ', ComposeFile.Load("st", ["/app/compose.yml"], options).Services.Select(static s => s.Task.Container.Image));
+        string GetImages() =>
+            string.Join(' ', ComposeFile.Load("st", ["/app/compose.yml"], options).Services.Select(static s => s.Task.Container.Image));
     }
 
-    private static Stack Load(string[] texts) => ComposeFile.Load(
-        "st", texts.Select(static (_, i) => $"/app/{i}.yml"), Composed.With([.. texts.Select(static (t, i) => ($"{i}.yml", t))]));
+    private static Stack Load(string[] texts) =>
+        ComposeFile.Load(
+            "st",
+            texts.Select(static (_, i) => $"/app/{i}.yml"),
+            Composed.With([.. texts.Select(static (t, i) => ($"{i}.yml", t))])
+        );
 }

@@ -22,8 +22,11 @@ public sealed class ComposeKeysTests
 
     private static readonly (string Path, string Text)[] _files =
     [
-        ("web.env", "FROM_FILE=1"), ("pw.txt", "secret"), ("more.env", "MORE=busybox"),
-        ("common.yml", "services: { base: { image: nginx, hostname: base } }"), ("more.yml", "services: { more: { image: '${MORE:-nginx}' } }"),
+        ("web.env", "FROM_FILE=1"),
+        ("pw.txt", "secret"),
+        ("more.env", "MORE=busybox"),
+        ("common.yml", "services: { base: { image: nginx, hostname: base } }"),
+        ("more.yml", "services: { more: { image: '${MORE:-nginx}' } }"),
     ];
 
     private static readonly Dictionary<string, string[]> _specification = Read("Compose/specification.txt")
@@ -33,8 +36,14 @@ public sealed class ComposeKeysTests
 
     private static readonly (string Section, string[] Examples, string[] Results)[] _rows = [.. ReadRows()];
 
-    public static TheoryData<string, string, string> Rows => [.. _rows.Select(static r =>
-        new TheoryDataRow<string, string, string>(r.Section, string.Join('\n', r.Examples), string.Join('\n', r.Results)))];
+    public static TheoryData<string, string, string> Rows =>
+        [
+            .. _rows.Select(static r => new TheoryDataRow<string, string, string>(
+                r.Section,
+                string.Join('\n', r.Examples),
+                string.Join('\n', r.Results)
+            )),
+        ];
 
     [Theory]
     [MemberData(nameof(Rows))]
@@ -62,25 +71,33 @@ public sealed class ComposeKeysTests
             }
         }
 
-        Assert.Empty(_specification
-            .Where(key => !ignored.Exists(path => IsBelow(key.Key, path)))
-            .SelectMany(static key => key.Value.Select(kind => $"{key.Key} {kind}"))
-            .Except(used));
+        Assert.Empty(
+            _specification
+                .Where(key => !ignored.Exists(path => IsBelow(key.Key, path)))
+                .SelectMany(static key => key.Value.Select(kind => $"{key.Key} {kind}"))
+                .Except(used)
+        );
     }
 
-    private static string CreateFile(string section, string example) => section switch
-    {
-        "Services" => "services: { web: { " + (example.StartsWith("image:", StringComparison.Ordinal) ? "" : "image: nginx, ") + example
-            + " }, db: { image: postgres }, job: { image: busybox }, base: { image: nginx, hostname: base } }" + Objects,
-        "Networks" => "services: { web: { image: nginx, networks: [net] } }\nnetworks: { net: { " + example + " } }",
-        "Volumes" => "services: { web: { image: nginx, volumes: ['data:/d'] } }\nvolumes: { data: { " + example + " } }",
-        "Secrets" => "services: { web: { image: nginx, secrets: [pw] } }\nsecrets: { pw: { " + AddSource(example) + " } }",
-        "Configs" => "services: { web: { image: nginx, configs: [site] } }\nconfigs: { site: { " + AddSource(example) + " } }",
-        _ => "services: { web: { image: nginx } }\n" + example,
-    };
+    private static string CreateFile(string section, string example) =>
+        section switch
+        {
+            "Services" => "services: { web: { "
+                + (example.StartsWith("image:", StringComparison.Ordinal) ? "" : "image: nginx, ")
+                + example
+                + " }, db: { image: postgres }, job: { image: busybox }, base: { image: nginx, hostname: base } }"
+                + Objects,
+            "Networks" => "services: { web: { image: nginx, networks: [net] } }\nnetworks: { net: { " + example + " } }",
+            "Volumes" => "services: { web: { image: nginx, volumes: ['data:/d'] } }\nvolumes: { data: { " + example + " } }",
+            "Secrets" => "services: { web: { image: nginx, secrets: [pw] } }\nsecrets: { pw: { " + AddSource(example) + " } }",
+            "Configs" => "services: { web: { image: nginx, configs: [site] } }\nconfigs: { site: { " + AddSource(example) + " } }",
+            _ => "services: { web: { image: nginx } }\n" + example,
+        };
 
     private static bool HasSource(string example) =>
-        new[] { "file", "environment", "content", "driver", "external" }.Any(key => example.StartsWith(key + ":", StringComparison.Ordinal));
+        new[] { "file", "environment", "content", "driver", "external" }.Any(key =>
+            example.StartsWith(key + ":", StringComparison.Ordinal)
+        );
 
     private static string AddSource(string example) => HasSource(example) ? example : "environment: TAG, " + example;
 
@@ -164,7 +181,9 @@ public sealed class ComposeKeysTests
         {
             Assert.Equal([new StackReference(Enum.Parse<ObjectKind>(kind, ignoreCase: true), name)], stack.External);
             Assert.DoesNotContain(
-                name, stack.Networks.Select(static n => n.Annotations.Name).Concat(stack.Secrets.Select(static s => s.Annotations.Name)));
+                name,
+                stack.Networks.Select(static n => n.Annotations.Name).Concat(stack.Secrets.Select(static s => s.Annotations.Name))
+            );
         }
     }
 
@@ -173,17 +192,19 @@ public sealed class ComposeKeysTests
         const string Ignored = "Ignored: ";
         const string Warning = "Warning: ";
         return result.StartsWith(Ignored, StringComparison.Ordinal) ? "this key is ignored: " + result[Ignored.Length..]
-            : result.StartsWith(Warning, StringComparison.Ordinal) ? result[Warning.Length..] : null;
+            : result.StartsWith(Warning, StringComparison.Ordinal) ? result[Warning.Length..]
+            : null;
     }
 
     // The permissions of a file are octal with quotes.
-    private static ComposeNode AddQuotes(ComposeNode node, string key) => node switch
-    {
-        ComposeMap map => map.With([.. map.Entries.Select(static e => e with { Value = AddQuotes(e.Value, e.Key) })]),
-        ComposeList list => new ComposeList(list.At, [.. list.Items.Select(i => AddQuotes(i, key))]),
-        ComposeScalar { IsNull: false } scalar when key != "mode" => new ComposeScalar(scalar.At, scalar.Text),
-        _ => node,
-    };
+    private static ComposeNode AddQuotes(ComposeNode node, string key) =>
+        node switch
+        {
+            ComposeMap map => map.With([.. map.Entries.Select(static e => e with { Value = AddQuotes(e.Value, e.Key) })]),
+            ComposeList list => new ComposeList(list.At, [.. list.Items.Select(i => AddQuotes(i, key))]),
+            ComposeScalar { IsNull: false } scalar when key != "mode" => new ComposeScalar(scalar.At, scalar.Text),
+            _ => node,
+        };
 
     private static void AddForms(ComposeNode node, string path, HashSet<string> used)
     {
@@ -200,10 +221,12 @@ public sealed class ComposeKeysTests
         }
     }
 
-    private static IEnumerable<string[]> GetIgnored(string text) => Composed.Read(text, _files).Warnings
-        .Select(static w => w.Message.Split(": this key is ignored: "))
-        .Where(static parts => parts.Length == 2)
-        .Select(static parts => parts[0].Split('.'));
+    private static IEnumerable<string[]> GetIgnored(string text) =>
+        Composed
+            .Read(text, _files)
+            .Warnings.Select(static w => w.Message.Split(": this key is ignored: "))
+            .Where(static parts => parts.Length == 2)
+            .Select(static parts => parts[0].Split('.'));
 
     private static bool IsBelow(string key, string[] path)
     {

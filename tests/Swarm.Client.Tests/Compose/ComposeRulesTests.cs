@@ -9,7 +9,9 @@ namespace Swarm.Compose.Tests;
 public sealed class ComposeRulesTests
 {
     private static readonly string[] _rules =
-        [.. typeof(ComposeRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id)];
+    [
+        .. typeof(ComposeRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id),
+    ];
 
     // The id of the rule, the file, and the start of the error.
     private static readonly (string Rule, string Text, string Message)[] _files =
@@ -20,12 +22,20 @@ public sealed class ComposeRulesTests
             "compose.yml:4: services.web.enviroment is not a key of Compose files: use environment. More unknown keys: colour in line 5"
         ),
         ("compose-unknown-key", "servces: {}\n", "compose.yml:1: servces is not a key of Compose files: use services"),
-        ("compose-unknown-key", "services: { a: { image: a, zzzzzz: 1 } }", "compose.yml:1: services.a.zzzzzz is not a key of Compose files"),
+        (
+            "compose-unknown-key",
+            "services: { a: { image: a, zzzzzz: 1 } }",
+            "compose.yml:1: services.a.zzzzzz is not a key of Compose files"
+        ),
         ("compose-kind", "services:\n  - web\n", "compose.yml:2: services must be a mapping, not a list"),
         ("compose-kind", "- a\n", "compose.yml:1 must be a mapping, not a list"),
         ("compose-kind", "services:\n  web:\n    image: [nginx]\n", "compose.yml:3: services.web.image must be a text, not a list"),
         ("compose-kind", "services: { web: { image: a, ports: 80 } }", "compose.yml:1: services.web.ports must be a list, not a text"),
-        ("compose-repeated-key", "services: {}\nservices: {}\n", "compose.yml:2: services is already in this mapping: remove one of the keys"),
+        (
+            "compose-repeated-key",
+            "services: {}\nservices: {}\n",
+            "compose.yml:2: services is already in this mapping: remove one of the keys"
+        ),
         ("compose-value", "", "compose.yml:1: the file is empty"),
         ("compose-value", "services:\n  web: {}\n", "compose.yml:2: services.web: the image is missing: set an image such as nginx:alpine"),
         (
@@ -84,13 +94,21 @@ public sealed class ComposeRulesTests
             "compose.yml:2: services.web.env_file: cannot read /app/web.env: it does not exist"
         ),
         ("compose-value", "include: [{}]", "compose.yml:1: include: the key path is missing"),
-        ("compose-value", "services: { web: { x-swarm-process: {} } }", "compose.yml:1: services.web.x-swarm-process: the command is missing"),
+        (
+            "compose-value",
+            "services: { web: { x-swarm-process: {} } }",
+            "compose.yml:1: services.web.x-swarm-process: the command is missing"
+        ),
         (
             "compose-variable",
             "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
             "compose.yml:3: services.web.image: the variable NOT_SET needs a value: add the image"
         ),
-        ("compose-template", "services:\n  web:\n    image: a$\n", "compose.yml:3: services.web.image: there is no valid variable in \"a$\""),
+        (
+            "compose-template",
+            "services:\n  web:\n    image: a$\n",
+            "compose.yml:3: services.web.image: there is no valid variable in \"a$\""
+        ),
         (
             "compose-undefined",
             "services:\n  web:\n    image: a\n    networks:\n      - front\n",
@@ -111,8 +129,16 @@ public sealed class ComposeRulesTests
             "services:\n  a: { image: a, depends_on: [b] }\n  b: { image: b, depends_on: [a] }\n  c: { image: c, depends_on: [a] }\n",
             "compose.yml:2: services.a.depends_on: these need each other: a, b"
         ),
-        ("compose-circle", "services:\n  a: { extends: b }\n  b: { extends: a }\n", "compose.yml:3: services.b.extends: these need each other: a, b"),
-        ("compose-yaml", "services:\n  web: *base\n", "compose.yml:2: services.web: this is not valid YAML: the anchor &base does not exist"),
+        (
+            "compose-circle",
+            "services:\n  a: { extends: b }\n  b: { extends: a }\n",
+            "compose.yml:3: services.b.extends: these need each other: a, b"
+        ),
+        (
+            "compose-yaml",
+            "services:\n  web: *base\n",
+            "compose.yml:2: services.web: this is not valid YAML: the anchor &base does not exist"
+        ),
         ("compose-unreadable", "include: [other.yml]", "cannot read /app/other.yml: it does not exist"),
     ];
 
@@ -142,28 +168,39 @@ public sealed class ComposeRulesTests
     }
 
     [Fact]
-    public void Parse_NameOfTheStack_IsChecked() => Assert.Equal(
-        "\"my stack\" is not a name for a stack: use letters, digits, '-' and '_'",
-        Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message);
+    public void Parse_NameOfTheStack_IsChecked() =>
+        Assert.Equal(
+            "\"my stack\" is not a name for a stack: use letters, digits, '-' and '_'",
+            Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message
+        );
 
     // YamlReaderTests and the test above contain the other two rules.
     [Fact]
-    public void Rules_HaveAFileThatViolatesThem() => Assert.Equal(
-        ["compose-size", "compose-stack-name"], _rules.Except(_files.Select(static f => f.Rule)).Order(StringComparer.Ordinal));
+    public void Rules_HaveAFileThatViolatesThem() =>
+        Assert.Equal(
+            ["compose-size", "compose-stack-name"],
+            _rules.Except(_files.Select(static f => f.Rule)).Order(StringComparer.Ordinal)
+        );
 
     [Fact]
-    public void Include_WithTheSameKey_IsRejected() => Assert.Equal(
-        "compose.yml:2: services.web: db.yml in line 1 has the same key, and this file includes it: rename one of them",
-        Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message);
+    public void Include_WithTheSameKey_IsRejected() =>
+        Assert.Equal(
+            "compose.yml:2: services.web: db.yml in line 1 has the same key, and this file includes it: rename one of them",
+            Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message
+        );
 
     [Fact]
-    public void Include_OfItself_IsRejected() => Assert.Equal(
-        "a.yml:1: these need each other: a.yml, b.yml",
-        Composed.Reject("include: [a.yml]", ("a.yml", "include: [b.yml]"), ("b.yml", "include: [a.yml]")).Message);
+    public void Include_OfItself_IsRejected() =>
+        Assert.Equal(
+            "a.yml:1: these need each other: a.yml, b.yml",
+            Composed.Reject("include: [a.yml]", ("a.yml", "include: [b.yml]"), ("b.yml", "include: [a.yml]")).Message
+        );
 
     [Fact]
-    public void Error_InAnotherFile_HasItsName() => Assert.StartsWith(
-        "lib/a.yml:3: services.web.imagee is not a key of Compose files",
-        Composed.Reject("include: [lib/a.yml]", ("lib/a.yml", "services:\n  web:\n    imagee: a\n")).Message,
-        StringComparison.Ordinal);
+    public void Error_InAnotherFile_HasItsName() =>
+        Assert.StartsWith(
+            "lib/a.yml:3: services.web.imagee is not a key of Compose files",
+            Composed.Reject("include: [lib/a.yml]", ("lib/a.yml", "services:\n  web:\n    imagee: a\n")).Message,
+            StringComparison.Ordinal
+        );
 }

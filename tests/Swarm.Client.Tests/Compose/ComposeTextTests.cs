@@ -11,7 +11,8 @@ public sealed class ComposeTextTests
     [InlineData("0o440", 288U)]
     [InlineData("288", 288U)]
     [InlineData("0", 0U)]
-    public void ParseMode_OctalOrDecimal_IsTheSame(string text, uint mode) => Assert.Equal(mode, ComposeText.ParseMode(text, ComposeText.MaxPermissions));
+    public void ParseMode_OctalOrDecimal_IsTheSame(string text, uint mode) =>
+        Assert.Equal(mode, ComposeText.ParseMode(text, ComposeText.MaxPermissions));
 
     [Theory]
     [InlineData("0999")]
@@ -19,5 +20,8 @@ public sealed class ComposeTextTests
     [InlineData("rw")]
     [InlineData("")]
     public void ParseMode_AnotherText_IsRejected(string text) =>
-        Assert.Equal("use an octal mode such as 0440", Assert.Throws<SwarmException>(() => ComposeText.ParseMode(text, ComposeText.MaxPermissions)).Message);
+        Assert.Equal(
+            "use an octal mode such as 0440",
+            Assert.Throws<SwarmException>(() => ComposeText.ParseMode(text, ComposeText.MaxPermissions)).Message
+        );
 }

@@ -46,7 +46,8 @@ public sealed class IncludeTests
             ("db/compose.yml", "services: { db: { image: 'postgres:${TAG}', user: '${WHO}', volumes: ['./data:/data'] } }"),
             ("db/production.yml", "services: { db: { hostname: '${HOST}' } }"),
             ("db/a.env", "TAG=1\nWHO=ann\nHOST=a\n"),
-            ("db/b.env", "HOST=b\n"));
+            ("db/b.env", "HOST=b\n")
+        );
 
         // The variables of the user have priority, then the last file.
         ContainerSpec db = Assert.Single(stack.Services).Task.Container;
@@ -61,7 +62,8 @@ public sealed class IncludeTests
             "include: [a.yml, b.yml]",
             ("a.yml", "include: [common.yml]\nservices: { a: { image: a, networks: [shared] } }"),
             ("b.yml", "include: [common.yml]\nservices: { b: { image: b, networks: [shared] } }"),
-            ("common.yml", "services: { log: { image: log } }\nnetworks: { shared: }"));
+            ("common.yml", "services: { log: { image: log } }\nnetworks: { shared: }")
+        );
 
         Assert.Equal(["st_a", "st_log", "st_b"], stack.Services.Select(static s => s.Annotations.Name));
     }
@@ -77,7 +79,8 @@ public sealed class IncludeTests
             ("a.env", "DATABASE=first\nUNUSED=1"),
             ("b.env", "DATABASE=second"),
             ("shared.yml", "services: { c: { image: c, volumes: ['./data:/data'] } }"),
-            ("common.yml", "services: { base: { image: app, command: 'serve ${DATABASE}' } }"));
+            ("common.yml", "services: { base: { image: app, command: 'serve ${DATABASE}' } }")
+        );
 
         Assert.Equal(["serve first", "serve second", ""], stack.Services.Select(static s => string.Join(' ', s.Task.Container.Args)));
         Assert.Equal("/app/c/one/data", stack.Services[2].Task.Container.Mounts[0].Source);

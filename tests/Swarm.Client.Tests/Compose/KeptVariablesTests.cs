@@ -11,8 +11,18 @@ public sealed class KeptVariablesTests
 {
     private static readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal)
     {
-        ["NUMBER"] = "2", ["FLAG"] = "true", ["TIME"] = "1m30s", ["SIZE"] = "64m", ["PORT"] = "8080", ["ADDRESS"] = "10.0.0.5",
-        ["DIR"] = "/srv", ["STAGE"] = "prod", ["NAME"] = "back", ["SERVICE"] = "db", ["WORDS"] = "a b", ["RESTART"] = "always",
+        ["NUMBER"] = "2",
+        ["FLAG"] = "true",
+        ["TIME"] = "1m30s",
+        ["SIZE"] = "64m",
+        ["PORT"] = "8080",
+        ["ADDRESS"] = "10.0.0.5",
+        ["DIR"] = "/srv",
+        ["STAGE"] = "prod",
+        ["NAME"] = "back",
+        ["SERVICE"] = "db",
+        ["WORDS"] = "a b",
+        ["RESTART"] = "always",
         ["PRICE"] = "5$NUMBER",
     };
 
@@ -41,11 +51,13 @@ public sealed class KeptVariablesTests
     }
 
     [Fact]
-    public void Format_SeveralFiles_KeepsTheirVariables() => RequireSameServices(
-        ["/app/a.yml", "/app/b.yml"],
-        ("a.yml", "include: ['${STAGE}.yml']\nservices: { web: { image: nginx, dns: '${ADDRESS}', environment: { A: 1 } } }"),
-        ("b.yml", "services: { web: { dns: 8.8.8.8, environment: ['${NAME}=2'] } }"),
-        ("prod.yml", "services: { log: { image: busybox } }"));
+    public void Format_SeveralFiles_KeepsTheirVariables() =>
+        RequireSameServices(
+            ["/app/a.yml", "/app/b.yml"],
+            ("a.yml", "include: ['${STAGE}.yml']\nservices: { web: { image: nginx, dns: '${ADDRESS}', environment: { A: 1 } } }"),
+            ("b.yml", "services: { web: { dns: 8.8.8.8, environment: ['${NAME}=2'] } }"),
+            ("prod.yml", "services: { log: { image: busybox } }")
+        );
 
     // The variables of the later service have priority, also if they are from files.
     [Theory]
@@ -62,21 +74,25 @@ public sealed class KeptVariablesTests
 
         RequireSameServices(
             ["/app/compose.yml"],
-            [("compose.yml", $"services: {{ base: {{ image: nginx, {first} }}, web: {{ extends: base, {second} }} }}"), .. variables]);
+            [("compose.yml", $"services: {{ base: {{ image: nginx, {first} }}, web: {{ extends: base, {second} }} }}"), .. variables]
+        );
         RequireSameServices(
             ["/app/a.yml", "/app/b.yml"],
             [
                 ("a.yml", $"services: {{ web: {{ image: nginx, {first} }} }}"),
                 ("b.yml", $"services: {{ web: {{ {second} }} }}"),
                 .. variables,
-            ]);
+            ]
+        );
     }
 
     // Bundles have no variables, but their texts can contain dollar signs.
     [Fact]
-    public void Format_Bundle_KeepsItsDollarSigns() => RequireSameServices(
-        ["/app/shop.dab"],
-        ("shop.dab", """{ "Version": "0.1", "Services": { "web": { "Image": "nginx", "Args": ["$HOME", "${NAME}"] } } }"""));
+    public void Format_Bundle_KeepsItsDollarSigns() =>
+        RequireSameServices(
+            ["/app/shop.dab"],
+            ("shop.dab", """{ "Version": "0.1", "Services": { "web": { "Image": "nginx", "Args": ["$HOME", "${NAME}"] } } }""")
+        );
 
     private static string RequireSameServices(string[] paths, params (string Path, string Text)[] files)
     {

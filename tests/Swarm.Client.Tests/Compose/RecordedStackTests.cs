@@ -149,36 +149,43 @@ public sealed class RecordedStackTests
     private static readonly Stack _stack = Composed.Read(File, ("sec1.txt", "seccontent\n"), ("cfg1.txt", "cfgcontent\n"));
 
     [Fact]
-    public void Services_OfARecordedStack_AreTheSame() => Assert.Equal(
-        [ExpectedSpec.Parse<ServiceSpec>(Web), ExpectedSpec.Parse<ServiceSpec>(Agent)], _stack.Services);
+    public void Services_OfARecordedStack_AreTheSame() =>
+        Assert.Equal([ExpectedSpec.Parse<ServiceSpec>(Web), ExpectedSpec.Parse<ServiceSpec>(Agent)], _stack.Services);
 
     [Fact]
     public void Objects_OfARecordedStack_AreTheSame()
     {
         Assert.Equal(
             [
-                ExpectedSpec.Parse<NetworkSpec>("""
+                ExpectedSpec.Parse<NetworkSpec>(
+                    """
                     {
                       "annotations": { "name": "st_front", "labels": { "com.docker.stack.namespace": "st", "net.label": "z" } },
                       "driverConfig": { "name": "overlay" },
                       "attachable": true,
                       "ipam": { "driver": { "name": "default" }, "configs": [ { "family": "IPV4", "subnet": "10.44.0.0/24" } ] }
                     }
-                    """),
+                    """
+                ),
             ],
-            _stack.Networks);
+            _stack.Networks
+        );
         Assert.Equal(
             [
                 ExpectedSpec.Parse<SecretSpec>(
-                    """{ "annotations": { "name": "st_sec1", "labels": { "com.docker.stack.namespace": "st" } }, "data": "c2VjY29udGVudAo=" }"""),
+                    """{ "annotations": { "name": "st_sec1", "labels": { "com.docker.stack.namespace": "st" } }, "data": "c2VjY29udGVudAo=" }"""
+                ),
             ],
-            _stack.Secrets);
+            _stack.Secrets
+        );
         Assert.Equal(
             [
                 ExpectedSpec.Parse<ConfigSpec>(
-                    """{ "annotations": { "name": "st_cfg1", "labels": { "com.docker.stack.namespace": "st" } }, "data": "Y2ZnY29udGVudAo=" }"""),
+                    """{ "annotations": { "name": "st_cfg1", "labels": { "com.docker.stack.namespace": "st" } }, "data": "Y2ZnY29udGVudAo=" }"""
+                ),
             ],
-            _stack.Configs);
+            _stack.Configs
+        );
         Assert.Empty(_stack.Warnings);
         Assert.Empty(_stack.External);
     }

@@ -14,59 +14,90 @@ public sealed class ServiceConversionTests
     [InlineData("labels: [a=1, b]", """{"task":{"container":{"labels":{"a":"1","b":""}}}}""")]
     [InlineData("init: false", """{"task":{"container":{"init":false}}}""")]
     [InlineData("tty: true\nstdin_open: yes\nread_only: on", """{"task":{"container":{"tty":true,"openStdin":true,"readOnly":true}}}""")]
-    [InlineData("extra_hosts: ['db:10.0.0.5', 'gate=host-gateway', 'six:[::1]']",
-        """{"task":{"container":{"hosts":["10.0.0.5 db","host-gateway gate","::1 six"]}}}""")]
+    [InlineData(
+        "extra_hosts: ['db:10.0.0.5', 'gate=host-gateway', 'six:[::1]']",
+        """{"task":{"container":{"hosts":["10.0.0.5 db","host-gateway gate","::1 six"]}}}"""
+    )]
     public void Container_Key_SetsItsPart(string yaml, string json) => Assert.Equal(ExpectedSpec.With(json), Composed.Service(yaml));
 
     [Theory]
-    [InlineData("cap_add: [net_admin, CAP_SYS_TIME]\ncap_drop: [sys_time, chown]",
-        """{"task":{"container":{"capabilityAdd":["CAP_NET_ADMIN","CAP_SYS_TIME"],"capabilityDrop":["CAP_CHOWN"]}}}""")]
+    [InlineData(
+        "cap_add: [net_admin, CAP_SYS_TIME]\ncap_drop: [sys_time, chown]",
+        """{"task":{"container":{"capabilityAdd":["CAP_NET_ADMIN","CAP_SYS_TIME"],"capabilityDrop":["CAP_CHOWN"]}}}"""
+    )]
     [InlineData("cap_drop: [chown, all]", """{"task":{"container":{"capabilityDrop":["ALL"]}}}""")]
-    [InlineData("ulimits:\n  nproc: 64\n  nofile: { soft: 1024, hard: 2048 }",
-        """{"task":{"container":{"ulimits":[{"name":"nofile","soft":1024,"hard":2048},{"name":"nproc","soft":64,"hard":64}]}}}""")]
-    [InlineData("security_opt: ['no-new-privileges:true', 'label=type:svirt_t']",
-        """{"task":{"container":{"privileges":{"noNewPrivileges":true,"selinuxContext":{"type":"svirt_t"}}}}}""")]
-    [InlineData("healthcheck:\n  test: curl localhost\n  interval: 10s\n  retries: 3",
+    [InlineData(
+        "ulimits:\n  nproc: 64\n  nofile: { soft: 1024, hard: 2048 }",
+        """{"task":{"container":{"ulimits":[{"name":"nofile","soft":1024,"hard":2048},{"name":"nproc","soft":64,"hard":64}]}}}"""
+    )]
+    [InlineData(
+        "security_opt: ['no-new-privileges:true', 'label=type:svirt_t']",
+        """{"task":{"container":{"privileges":{"noNewPrivileges":true,"selinuxContext":{"type":"svirt_t"}}}}}"""
+    )]
+    [InlineData(
+        "healthcheck:\n  test: curl localhost\n  interval: 10s\n  retries: 3",
         """
-        {"task":{"container":{"healthcheck":{"test":["CMD-SHELL","curl localhost"],"interval":"10s","timeout":"0s","retries":3,
-        "startPeriod":"0s","startInterval":"0s"}}}}
-        """)]
-    [InlineData("secrets: [pw, { source: key, target: /k, uid: 5, mode: 0400 }]",
+            {"task":{"container":{"healthcheck":{"test":["CMD-SHELL","curl localhost"],"interval":"10s","timeout":"0s","retries":3,
+            "startPeriod":"0s","startInterval":"0s"}}}}
+            """
+    )]
+    [InlineData(
+        "secrets: [pw, { source: key, target: /k, uid: 5, mode: 0400 }]",
         """
-        {"task":{"container":{"secrets":[{"secretName":"key","file":{"name":"/k","uid":"5","gid":"0","mode":256}},
-        {"secretName":"st_pw","file":{"name":"pw","uid":"0","gid":"0","mode":292}}]}}}
-        """)]
-    public void Container_SecurityAndFiles_AreComplete(string yaml, string json) => Assert.Equal(ExpectedSpec.With(json), Composed.Service(yaml));
+            {"task":{"container":{"secrets":[{"secretName":"key","file":{"name":"/k","uid":"5","gid":"0","mode":256}},
+            {"secretName":"st_pw","file":{"name":"pw","uid":"0","gid":"0","mode":292}}]}}}
+            """
+    )]
+    public void Container_SecurityAndFiles_AreComplete(string yaml, string json) =>
+        Assert.Equal(ExpectedSpec.With(json), Composed.Service(yaml));
 
     [Theory]
     [InlineData("volumes: ['old:/old']", """{"type":"VOLUME","source":"old-data","target":"/old","volumeOptions":{}}""")]
-    [InlineData("volumes: [{ source: nfs, target: /n, volume: { subpath: a } }]",
+    [InlineData(
+        "volumes: [{ source: nfs, target: /n, volume: { subpath: a } }]",
         """
-        {"type":"VOLUME","source":"st_nfs","target":"/n","volumeOptions":{"subpath":"a","labels":{"com.docker.stack.namespace":"st","tier":"db"},
-        "driverConfig":{"name":"local","options":{"type":"nfs"}}}}
-        """)]
-    [InlineData("volumes: ['~/k:/k:rshared']", """{"type":"BIND","source":"/home/ann/k","target":"/k","bindOptions":{"propagation":"RSHARED"}}""")]
-    [InlineData("volumes: [{ type: bind, source: /a, target: /b, bind: { create_host_path: true } }]",
-        """{"type":"BIND","source":"/a","target":"/b","bindOptions":{"createmountpoint":true}}""")]
+            {"type":"VOLUME","source":"st_nfs","target":"/n","volumeOptions":{"subpath":"a","labels":{"com.docker.stack.namespace":"st","tier":"db"},
+            "driverConfig":{"name":"local","options":{"type":"nfs"}}}}
+            """
+    )]
+    [InlineData(
+        "volumes: ['~/k:/k:rshared']",
+        """{"type":"BIND","source":"/home/ann/k","target":"/k","bindOptions":{"propagation":"RSHARED"}}"""
+    )]
+    [InlineData(
+        "volumes: [{ type: bind, source: /a, target: /b, bind: { create_host_path: true } }]",
+        """{"type":"BIND","source":"/a","target":"/b","bindOptions":{"createmountpoint":true}}"""
+    )]
     [InlineData("tmpfs: '/run:size=1m,ro'", """{"type":"TMPFS","target":"/run","readonly":true,"tmpfsOptions":{"sizeBytes":1048576}}""")]
-    [InlineData("volumes: [{ type: cluster, source: 'group:fast', target: /d }]", """{"type":"CLUSTER","source":"group:fast","target":"/d"}""")]
+    [InlineData(
+        "volumes: [{ type: cluster, source: 'group:fast', target: /d }]",
+        """{"type":"CLUSTER","source":"group:fast","target":"/d"}"""
+    )]
     public void Mount_AnyForm_BecomesTheSameMount(string yaml, string json) =>
         Assert.Equal(ExpectedSpec.With("""{"task":{"container":{"mounts":[""" + json + "]}}}"), Composed.Service(yaml));
 
     [Theory]
     [InlineData("deploy: { mode: global-job }", """{"globalJob":{}}""")]
     [InlineData("deploy: { update_config: {} }", """{"update":{"parallelism":1,"delay":"0s"}}""")]
-    [InlineData("deploy:\n  update_config: { parallelism: 0, delay: 5s, monitor: 1m, max_failure_ratio: 0.5, failure_action: rollback, order: start-first }",
-        """{"update":{"delay":"5s","monitor":"60s","maxFailureRatio":0.5,"failureAction":"ROLLBACK","order":"START_FIRST"}}""")]
-    [InlineData("deploy: { rollback_config: { failure_action: continue } }",
-        """{"rollback":{"parallelism":1,"delay":"0s","failureAction":"CONTINUE"}}""")]
+    [InlineData(
+        "deploy:\n  update_config: { parallelism: 0, delay: 5s, monitor: 1m, max_failure_ratio: 0.5, failure_action: rollback, order: start-first }",
+        """{"update":{"delay":"5s","monitor":"60s","maxFailureRatio":0.5,"failureAction":"ROLLBACK","order":"START_FIRST"}}"""
+    )]
+    [InlineData(
+        "deploy: { rollback_config: { failure_action: continue } }",
+        """{"rollback":{"parallelism":1,"delay":"0s","failureAction":"CONTINUE"}}"""
+    )]
     [InlineData("deploy: { restart_policy: {} }\nrestart: no", """{"task":{"restart":{"condition":"ANY"}}}""")]
-    [InlineData("deploy: { resources: { limits: { cpus: 0.5, memory: 50M, pids: 9 }, reservations: { memory: 8m } } }",
+    [InlineData(
+        "deploy: { resources: { limits: { cpus: 0.5, memory: 50M, pids: 9 }, reservations: { memory: 8m } } }",
         """
-        {"task":{"container":{"pidsLimit":9},"resources":{"limits":{"nanoCpus":500000000,"memoryBytes":52428800},"reservations":{"memoryBytes":8388608}}}}
-        """)]
-    [InlineData("cpus: 2\nmem_limit: 1g\npids_limit: -1\nmem_reservation: 16m",
-        """{"task":{"resources":{"limits":{"nanoCpus":2000000000,"memoryBytes":1073741824},"reservations":{"memoryBytes":16777216}}}}""")]
+            {"task":{"container":{"pidsLimit":9},"resources":{"limits":{"nanoCpus":500000000,"memoryBytes":52428800},"reservations":{"memoryBytes":8388608}}}}
+            """
+    )]
+    [InlineData(
+        "cpus: 2\nmem_limit: 1g\npids_limit: -1\nmem_reservation: 16m",
+        """{"task":{"resources":{"limits":{"nanoCpus":2000000000,"memoryBytes":1073741824},"reservations":{"memoryBytes":16777216}}}}"""
+    )]
     public void Deploy_Key_SetsItsPart(string yaml, string json) => Assert.Equal(ExpectedSpec.With(json), Composed.Service(yaml));
 
     // The scheduler ignores such preferences, as in Docker.
@@ -79,13 +110,21 @@ public sealed class ServiceConversionTests
         Stack stack = Composed.ReadService($"deploy: {{ placement: {{ preferences: [{{ spread: {attribute} }}] }} }}");
 
         Assert.Equal(attribute, Assert.Single(stack.Services[0].Task.Placement.Preferences).Spread.SpreadDescriptor);
-        Assert.Equal(isReported, stack.Warnings.Any(static w => w.Message.Contains("this preference has no effect", StringComparison.Ordinal)));
+        Assert.Equal(
+            isReported,
+            stack.Warnings.Any(static w => w.Message.Contains("this preference has no effect", StringComparison.Ordinal))
+        );
     }
 
     [Theory]
-    [InlineData("ports: ['8080:80', 53/udp]", """{"endpoint":{"ports":[{"protocol":"UDP","targetPort":53},{"targetPort":80,"publishedPort":8080}]}}""")]
-    [InlineData("ports: [{ target: 80, published: 8080, mode: host, protocol: tcp, app_protocol: http }]",
-        """{"endpoint":{"ports":[{"targetPort":80,"publishedPort":8080,"publishMode":"HOST"}]}}""")]
+    [InlineData(
+        "ports: ['8080:80', 53/udp]",
+        """{"endpoint":{"ports":[{"protocol":"UDP","targetPort":53},{"targetPort":80,"publishedPort":8080}]}}"""
+    )]
+    [InlineData(
+        "ports: [{ target: 80, published: 8080, mode: host, protocol: tcp, app_protocol: http }]",
+        """{"endpoint":{"ports":[{"targetPort":80,"publishedPort":8080,"publishMode":"HOST"}]}}"""
+    )]
     public void Ports_AnyForm_ArePublished(string yaml, string json) => Assert.Equal(ExpectedSpec.With(json), Composed.Service(yaml));
 
     [Theory]
@@ -93,13 +132,19 @@ public sealed class ServiceConversionTests
     [InlineData("networks: { back: { aliases: [db, sql] } }", "st_back:db,sql,web")]
     [InlineData("networks: [host]", "host:")]
     [InlineData("networks: [default]", "st_default:web")]
-    public void Networks_OfAService_AreOrderedByName(string yaml, string expected) => Assert.Equal(
-        expected, string.Join(' ', Composed.Service(yaml).Task.Networks.Select(static n => $"{n.Target}:{string.Join(',', n.Aliases)}")));
+    public void Networks_OfAService_AreOrderedByName(string yaml, string expected) =>
+        Assert.Equal(
+            expected,
+            string.Join(' ', Composed.Service(yaml).Task.Networks.Select(static n => $"{n.Target}:{string.Join(',', n.Aliases)}"))
+        );
 
     [Fact]
     public void SecurityOptions_SeccompProfile_IsReadFromItsFile()
     {
-        ServiceSpec service = Composed.Service("security_opt: ['seccomp:./profile.json']", ("profile.json", """{"defaultAction":"SCMP_ACT_ALLOW"}"""));
+        ServiceSpec service = Composed.Service(
+            "security_opt: ['seccomp:./profile.json']",
+            ("profile.json", """{"defaultAction":"SCMP_ACT_ALLOW"}""")
+        );
 
         Assert.Equal("""{"defaultAction":"SCMP_ACT_ALLOW"}""", service.Task.Container.Privileges.Seccomp.Profile.ToStringUtf8());
     }
@@ -110,7 +155,9 @@ public sealed class ServiceConversionTests
         const string File = "# comment\nA=1\nB=\"two\"\nC=a b # c\nTAG\nMISSING\n";
 
         Stack stack = Composed.ReadService(
-            "env_file: [web.env, { path: other.env, required: false }]\nenvironment: { A: 9 }", ("web.env", File));
+            "env_file: [web.env, { path: other.env, required: false }]\nenvironment: { A: 9 }",
+            ("web.env", File)
+        );
 
         Assert.Equal(["A=9", "B=\"two\"", "C=a b # c", "TAG=1.27"], stack.Services[0].Task.Container.Env);
         Assert.Equal(
@@ -118,7 +165,8 @@ public sealed class ServiceConversionTests
                 "web.env:3: the quotes are a part of the value of B, as with docker stack deploy",
                 "web.env:4: the comment is a part of the value of C, as with docker stack deploy",
             ],
-            stack.Warnings.Select(static w => w.ToString()));
+            stack.Warnings.Select(static w => w.ToString())
+        );
     }
 
     [Theory]
@@ -126,7 +174,9 @@ public sealed class ServiceConversionTests
     [InlineData("overlay", false)]
     public void NetworkThatDoesNotConnectTheNodes_IsReported(string driver, bool isReported)
     {
-        Stack stack = Composed.Read($"services: {{ web: {{ image: nginx, networks: [back] }} }}\nnetworks: {{ back: {{ driver: {driver} }} }}");
+        Stack stack = Composed.Read(
+            $"services: {{ web: {{ image: nginx, networks: [back] }} }}\nnetworks: {{ back: {{ driver: {driver} }} }}"
+        );
 
         Assert.Equal(driver, Assert.Single(stack.Networks).DriverConfig.Name);
         Assert.Equal(isReported, stack.Warnings.Any(static w => w.Message.Contains("only on the same node", StringComparison.Ordinal)));

@@ -21,28 +21,42 @@ public sealed class StackPlanTests
     private static readonly Stack _stack = Composed.Read(File);
 
     [Fact]
-    public void Create_NewStack_CreatesObjectsBeforeTheirServices() => Assert.Equal(
-        [
-            "Creating network st_front", "Creating secret st_pw", "Creating config st_site", "Creating service st_web", "Creating service st_api",
-        ],
-        Plan(_stack, new Cluster()));
+    public void Create_NewStack_CreatesObjectsBeforeTheirServices() =>
+        Assert.Equal(
+            [
+                "Creating network st_front",
+                "Creating secret st_pw",
+                "Creating config st_site",
+                "Creating service st_web",
+                "Creating service st_api",
+            ],
+            Plan(_stack, new Cluster())
+        );
 
     [Fact]
-    public void Create_AfterDeployment_ChangesOnlyTheSecret() => Assert.Equal(
-        [
-            "The network st_front has not changed", "Updating secret st_pw (id: st_pw-id)", "The config st_site has not changed",
-            "The service st_web has not changed", "The service st_api has not changed",
-        ],
-        Plan(_stack, Cluster.Of(_stack)));
+    public void Create_AfterDeployment_ChangesOnlyTheSecret() =>
+        Assert.Equal(
+            [
+                "The network st_front has not changed",
+                "Updating secret st_pw (id: st_pw-id)",
+                "The config st_site has not changed",
+                "The service st_web has not changed",
+                "The service st_api has not changed",
+            ],
+            Plan(_stack, Cluster.Of(_stack))
+        );
 
     [Fact]
     public void Create_ChangedFile_UpdatesOnlyTheChangedObjects()
     {
-        Stack changed = Composed.Read(File.Replace("nginx:1", "nginx:2", StringComparison.Ordinal).Replace("text", "new", StringComparison.Ordinal));
+        Stack changed = Composed.Read(
+            File.Replace("nginx:1", "nginx:2", StringComparison.Ordinal).Replace("text", "new", StringComparison.Ordinal)
+        );
 
         Assert.Equal(
             ["Updating secret st_pw (id: st_pw-id)", "Updating config st_site (id: st_site-id)", "Updating service st_web (id: st_web-id)"],
-            Plan(changed, Cluster.Of(_stack)).Where(static c => !c.StartsWith("The ", StringComparison.Ordinal)));
+            Plan(changed, Cluster.Of(_stack)).Where(static c => !c.StartsWith("The ", StringComparison.Ordinal))
+        );
     }
 
     [Theory]
@@ -71,10 +85,13 @@ public sealed class StackPlanTests
     [Fact]
     public void Create_NetworkInAnotherForm_HasNotChanged()
     {
-        Stack stack = Composed.Read(File.Replace(
-            "front: ,",
-            "front: { driver_opts: { encrypted: 'true' }, ipam: { config: [{ subnet: 10.5.0.0/24 }, { subnet: 'fd00::/64' }] } },",
-            StringComparison.Ordinal));
+        Stack stack = Composed.Read(
+            File.Replace(
+                "front: ,",
+                "front: { driver_opts: { encrypted: 'true' }, ipam: { config: [{ subnet: 10.5.0.0/24 }, { subnet: 'fd00::/64' }] } },",
+                StringComparison.Ordinal
+            )
+        );
         var cluster = Cluster.Of(stack);
 
         // The docker command does not set the family of addresses, and managers add a label. Docker's managers also add a gateway.
@@ -102,7 +119,9 @@ public sealed class StackPlanTests
 
         Assert.Equal("Removing service st_api", changes[0]);
         Assert.Equal(
-            ["Removing secret st_pw", "Removing secret st_pw.v2", "Removing config st_site", "Removing network st_front"], changes[^4..]);
+            ["Removing secret st_pw", "Removing secret st_pw.v2", "Removing config st_site", "Removing network st_front"],
+            changes[^4..]
+        );
         Assert.DoesNotContain(Plan(smaller, cluster), static c => c.StartsWith("Removing", StringComparison.Ordinal));
         Assert.DoesNotContain(Plan(_stack, cluster, prune: true), static c => c.StartsWith("Removing", StringComparison.Ordinal));
     }
@@ -120,14 +139,17 @@ public sealed class StackPlanTests
     [Fact]
     public void Create_PruneOfAnExternalObject_KeepsIt()
     {
-        Stack stack = Composed.Read("""
+        Stack stack = Composed.Read(
+            """
             services: { web: { image: 'nginx:1', networks: [front], secrets: [pw] } }
             networks: { front: { external: true, name: st_front } }
             secrets: { pw: { external: true, name: st_pw } }
-            """);
+            """
+        );
 
-        Assert.DoesNotContain(
-            Plan(stack, Cluster.Of(_stack), prune: true), static c => c is "Removing network st_front" or "Removing secret st_pw");
+        Assert.DoesNotContain(Plan(stack, Cluster.Of(_stack), prune: true), static c =>
+            c is "Removing network st_front" or "Removing secret st_pw"
+        );
     }
 
     [Theory]
@@ -140,13 +162,16 @@ public sealed class StackPlanTests
     [InlineData("driver_opts: { type: nfs }", "driver_opts: { type: tmpfs }, name: new", true)]
     public void Create_ChangedVolume_IsRejected(string before, string after, bool isAccepted)
     {
-        Stack old = Read(before), changed = Read(after);
+        Stack old = Read(before),
+            changed = Read(after);
 
         Exception? error = Record.Exception(() => Plan(changed, Cluster.Of(old)));
 
         Assert.Equal(isAccepted, error is null);
         Assert.StartsWith(
-            isAccepted ? "" : "the volume st_data exists with another driver or other driver_opts, and volumes cannot change: ", error?.Message ?? "");
+            isAccepted ? "" : "the volume st_data exists with another driver or other driver_opts, and volumes cannot change: ",
+            error?.Message ?? ""
+        );
 
         static Stack Read(string keys) =>
             Composed.Read($"services: {{ web: {{ image: nginx, volumes: ['data:/d'] }} }}\nvolumes: {{ data: {{ {keys} }} }}");
@@ -229,13 +254,15 @@ public sealed class StackPlanTests
     [Fact]
     public void Create_TimesThatAreNotSet_AreNoChange()
     {
-        Stack stack = Composed.Read("""
+        Stack stack = Composed.Read(
+            """
             services:
               web:
                 image: nginx
                 healthcheck: { test: /check, interval: 1s }
                 deploy: { update_config: { order: start-first }, rollback_config: {} }
-            """);
+            """
+        );
         var cluster = Cluster.Of(stack);
         ServiceSpec stored = cluster.Services[0].Spec;
         HealthConfig check = stored.Task.Container.Healthcheck;
@@ -251,10 +278,12 @@ public sealed class StackPlanTests
     [Fact]
     public void Complete_CredentialSpecInAConfig_HasItsId()
     {
-        Stack stack = Composed.Read("""
+        Stack stack = Composed.Read(
+            """
             services: { web: { image: nginx, credential_spec: { config: account } } }
             configs: { account: { content: text } }
-            """);
+            """
+        );
 
         ContainerSpec web = StackPlan.Complete(stack.Services[0], null, Cluster.Of(stack).Deployed).Task.Container;
 
@@ -280,22 +309,42 @@ public sealed class StackPlanTests
     }
 
     [Theory]
-    [InlineData("services: { a: { image: x, ports: ['80:80'] } }", "service st_a needs port 80, but it is already in use by service st_web")]
-    [InlineData("services: { a: { image: x, ports: ['82:80'] } }", "service st_a needs port 82, but it is already in use by service st_other")]
+    [InlineData(
+        "services: { a: { image: x, ports: ['80:80'] } }",
+        "service st_a needs port 80, but it is already in use by service st_web"
+    )]
+    [InlineData(
+        "services: { a: { image: x, ports: ['82:80'] } }",
+        "service st_a needs port 82, but it is already in use by service st_other"
+    )]
     [InlineData("services: { a: { image: x, ports: ['9:9'] }, b: { image: x, ports: ['9:9'] } }", "service st_b needs port 9,")]
-    [InlineData("services: { web: { image: x, ports: ['81:80'] }, api: { image: x, ports: ['80:80'] } }", "the services st_web and st_api exchange")]
+    [InlineData(
+        "services: { web: { image: x, ports: ['81:80'] }, api: { image: x, ports: ['80:80'] } }",
+        "the services st_web and st_api exchange"
+    )]
     [InlineData("services: { other: { image: x } }", "service st_other exists, but does not belong to stack st")]
     [InlineData("services: { web: { image: x, deploy: { mode: global } } }", "the mode of service st_web cannot change")]
-    [InlineData("services: { a: { image: x } }\nnetworks: { default: { name: shared } }", "network shared exists, but does not belong to stack st")]
+    [InlineData(
+        "services: { a: { image: x } }\nnetworks: { default: { name: shared } }",
+        "network shared exists, but does not belong to stack st"
+    )]
     [InlineData(
         "services: { a: { image: x } }\nnetworks: { default: { ipam: { config: [{ subnet: 10.5.0.0/16 }] } } }",
-        "the subnet 10.5.0.0/16 of network st_default overlaps with network st_back")]
-    public void Create_ConflictWithTheCluster_IsRejectedBeforeAnyChange(string file, string start) => Assert.StartsWith(
-        start, Assert.Throws<SwarmException>(() => Plan(Composed.Read(file), CreateClusterWithPorts())).Message, StringComparison.Ordinal);
+        "the subnet 10.5.0.0/16 of network st_default overlaps with network st_back"
+    )]
+    public void Create_ConflictWithTheCluster_IsRejectedBeforeAnyChange(string file, string start) =>
+        Assert.StartsWith(
+            start,
+            Assert.Throws<SwarmException>(() => Plan(Composed.Read(file), CreateClusterWithPorts())).Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
-    public void Create_PortOfAServiceThatIsPruned_IsFree() => Assert.Contains(
-        "Creating service st_a", Plan(Composed.Read("services: { a: { image: x, ports: ['80:80'] } }"), CreateClusterWithPorts(), prune: true));
+    public void Create_PortOfAServiceThatIsPruned_IsFree() =>
+        Assert.Contains(
+            "Creating service st_a",
+            Plan(Composed.Read("services: { a: { image: x, ports: ['80:80'] } }"), CreateClusterWithPorts(), prune: true)
+        );
 
     [Fact]
     public void Order_PortMovesToAnotherService_UpdatesItsFormerServiceFirst()
@@ -303,13 +352,16 @@ public sealed class StackPlanTests
         Stack stack = Composed.Read("services: { a: { image: x, ports: ['80:80'] }, web: { image: x } }");
 
         Assert.Equal(
-            ["st_web", "st_a"], StackConflicts.Order(stack.Services, CreateClusterWithPorts().Deployed).Select(static s => s.Annotations.Name));
+            ["st_web", "st_a"],
+            StackConflicts.Order(stack.Services, CreateClusterWithPorts().Deployed).Select(static s => s.Annotations.Name)
+        );
     }
 
     [Fact]
     public void Read_NumberWithoutQuotes_HasDockersTextAndAWarning()
     {
-        Stack stack = Composed.Read("""
+        Stack stack = Composed.Read(
+            """
             services:
               web:
                 image: x
@@ -317,21 +369,30 @@ public sealed class StackPlanTests
                   A: 1.50
                   B: "1.50"
                   C: ${NONE:-1.50}
-            """);
+            """
+        );
 
         Assert.Equal(["A=1.5", "B=1.50", "C=1.50"], stack.Services[0].Task.Container.Env);
-        Assert.EndsWith("1.50 becomes 1.5, as in Docker: add quotes to keep it", Assert.Single(stack.Warnings).Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "1.50 becomes 1.5, as in Docker: add quotes to keep it",
+            Assert.Single(stack.Warnings).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static Cluster CreateClusterWithPorts()
     {
-        var cluster = Cluster.Of(Composed.Read("""
-            services:
-              web: { image: x, ports: ['80:80'], networks: [back] }
-              api: { image: x, ports: ['81:80'], networks: [back] }
-              other: { image: x, ports: ['82:80'], networks: [back] }
-            networks: { back: { ipam: { config: [{ subnet: 10.5.1.0/24 }] } } }
-            """));
+        var cluster = Cluster.Of(
+            Composed.Read(
+                """
+                services:
+                  web: { image: x, ports: ['80:80'], networks: [back] }
+                  api: { image: x, ports: ['81:80'], networks: [back] }
+                  other: { image: x, ports: ['82:80'], networks: [back] }
+                networks: { back: { ipam: { config: [{ subnet: 10.5.1.0/24 }] } } }
+                """
+            )
+        );
         cluster.Services.Find(static s => s.Id == "st_other-id")!.Spec.Annotations.Labels.Clear();
         return cluster;
     }
@@ -356,12 +417,17 @@ public sealed class StackPlanTests
         {
             var cluster = new Cluster();
             cluster.Networks.AddRange(stack.Networks.Select(CreateNetwork));
-            cluster.Secrets.AddRange(stack.Secrets.Select(static s => new Secret { Id = s.Annotations.Name + "-id", Spec = WithoutData(s) }));
+            cluster.Secrets.AddRange(
+                stack.Secrets.Select(static s => new Secret { Id = s.Annotations.Name + "-id", Spec = WithoutData(s) })
+            );
             cluster.Configs.AddRange(stack.Configs.Select(static c => new Config { Id = c.Annotations.Name + "-id", Spec = c }));
-            cluster.Services.AddRange(stack.Services.Select(s => new Service
-            {
-                Id = s.Annotations.Name + "-id", Spec = StackPlan.Complete(s, null, cluster.Deployed),
-            }));
+            cluster.Services.AddRange(
+                stack.Services.Select(s => new Service
+                {
+                    Id = s.Annotations.Name + "-id",
+                    Spec = StackPlan.Complete(s, null, cluster.Deployed),
+                })
+            );
             return cluster;
         }
 

@@ -10,7 +10,12 @@ public sealed class VariableTemplateTests
     private static readonly ComposePosition _place = new("compose.yml", 3, "services.web.image");
 
     // SET has a value, EMPTY has an empty value, and other variables are missing.
-    private static readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal) { ["SET"] = "v", ["EMPTY"] = "", ["_1"] = "x" };
+    private static readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal)
+    {
+        ["SET"] = "v",
+        ["EMPTY"] = "",
+        ["_1"] = "x",
+    };
 
     [Theory]
     [InlineData("nginx", "nginx")]
@@ -47,7 +52,8 @@ public sealed class VariableTemplateTests
 
         Assert.Equal(
             $"compose.yml:3: services.web.image: there is no valid variable in \"{quoted}\": use ${{NAME}} for a variable, or $$ for a dollar sign",
-            error.Message);
+            error.Message
+        );
     }
 
     [Theory]
@@ -80,24 +86,30 @@ public sealed class VariableTemplateTests
         CreateTexts(depth: 3).Sample(static t => Assert.Equal(t.Value, Expand(t.Text)), iter: 5_000);
 
     [Fact]
-    public void Expand_AnyText_ReturnsOrRejects() => Gen.Char["${}:-+? SETA1\n"].Array[0, 30].Select(static c => new string(c)).Sample(static text =>
-    {
-        try
-        {
-            Expand(text);
-        }
-        catch (SwarmException e)
-        {
-            Assert.Contains(e.Reason, new[] { ComposeRules.Template.Id, ComposeRules.Variable.Id });
-        }
-    });
+    public void Expand_AnyText_ReturnsOrRejects() =>
+        Gen.Char["${}:-+? SETA1\n"]
+            .Array[0, 30]
+            .Select(static c => new string(c))
+            .Sample(static text =>
+            {
+                try
+                {
+                    Expand(text);
+                }
+                catch (SwarmException e)
+                {
+                    Assert.Contains(e.Reason, new[] { ComposeRules.Template.Id, ComposeRules.Variable.Id });
+                }
+            });
 
     private static string? Find(string name) => _variables.GetValueOrDefault(name);
 
     private static string Expand(string text) => new VariableTemplate(_place, Find, static _ => { }).Expand(text);
 
-    private static Gen<(string Text, string Value)> CreateTexts(int depth) => CreatePart(depth).Array[0, 4].Select(static parts =>
-        (string.Concat(parts.Select(static p => p.Text)), string.Concat(parts.Select(static p => p.Value))));
+    private static Gen<(string Text, string Value)> CreateTexts(int depth) =>
+        CreatePart(depth)
+            .Array[0, 4]
+            .Select(static parts => (string.Concat(parts.Select(static p => p.Text)), string.Concat(parts.Select(static p => p.Value))));
 
     private static Gen<(string Text, string Value)> CreatePart(int depth)
     {
@@ -108,20 +120,26 @@ public sealed class VariableTemplateTests
             return Gen.OneOf(plain, dollar);
         }
 
-        Gen<(string Text, string Value)> variable = Gen.Select(Gen.Int[0, 2], Gen.Int[0, 4], CreateTexts(depth - 1)).Select(static choice =>
-        {
-            (int name, int operation, (string word, string value)) = choice;
-            (string key, string? content) = name switch { 0 => ("SET", "v"), 1 => ("EMPTY", ""), _ => ("MISSING", (string?)null) };
-            bool isFilled = !string.IsNullOrEmpty(content);
-            return operation switch
+        Gen<(string Text, string Value)> variable = Gen.Select(Gen.Int[0, 2], Gen.Int[0, 4], CreateTexts(depth - 1))
+            .Select(static choice =>
             {
-                0 => ($"${{{key}}}", content ?? ""),
-                1 => ($"${{{key}-{word}}}", content ?? value),
-                2 => ($"${{{key}:-{word}}}", isFilled ? content! : value),
-                3 => ($"${{{key}+{word}}}", content is null ? "" : value),
-                _ => ($"${{{key}:+{word}}}", isFilled ? value : ""),
-            };
-        });
+                (int name, int operation, (string word, string value)) = choice;
+                (string key, string? content) = name switch
+                {
+                    0 => ("SET", "v"),
+                    1 => ("EMPTY", ""),
+                    _ => ("MISSING", (string?)null),
+                };
+                bool isFilled = !string.IsNullOrEmpty(content);
+                return operation switch
+                {
+                    0 => ($"${{{key}}}", content ?? ""),
+                    1 => ($"${{{key}-{word}}}", content ?? value),
+                    2 => ($"${{{key}:-{word}}}", isFilled ? content! : value),
+                    3 => ($"${{{key}+{word}}}", content is null ? "" : value),
+                    _ => ($"${{{key}:+{word}}}", isFilled ? value : ""),
+                };
+            });
         return Gen.OneOf(plain, dollar, variable);
     }
 }

@@ -81,7 +81,9 @@ public sealed class YamlReaderTests
     [Fact]
     public void Read_SmallFileWithBillionsOfValues_IsRejected()
     {
-        IEnumerable<string> lines = Enumerable.Range(1, 9).Select(static i => $"a{i}: &a{i} [{string.Join(", ", Enumerable.Repeat($"*a{i - 1}", 10))}]\n");
+        IEnumerable<string> lines = Enumerable
+            .Range(1, 9)
+            .Select(static i => $"a{i}: &a{i} [{string.Join(", ", Enumerable.Repeat($"*a{i - 1}", 10))}]\n");
 
         SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines)));
 
@@ -92,7 +94,10 @@ public sealed class YamlReaderTests
     [Fact]
     public void Read_AliasesWithManyLevels_IsRejectedWithItsLine()
     {
-        string[] lines = [.. Enumerable.Range(1, 100).Select(static i => $"a{i}: &a{i} {new string('[', 10)}*a{i - 1}{new string(']', 10)}\n")];
+        string[] lines =
+        [
+            .. Enumerable.Range(1, 100).Select(static i => $"a{i}: &a{i} {new string('[', 10)}*a{i - 1}{new string(']', 10)}\n"),
+        ];
 
         Assert.Equal(41, YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines[..4])).Depth);
         SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", "a0: &a0 x\n" + string.Concat(lines)));
@@ -102,8 +107,11 @@ public sealed class YamlReaderTests
     }
 
     [Fact]
-    public void Read_ManyLevels_IsRejected() => Assert.Equal(
-        ComposeRules.Size.Id, Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", new string('[', 100) + new string(']', 100))).Reason);
+    public void Read_ManyLevels_IsRejected() =>
+        Assert.Equal(
+            ComposeRules.Size.Id,
+            Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", new string('[', 100) + new string(']', 100))).Reason
+        );
 
     [Theory]
     [InlineData("a: \"1\"\n")]
@@ -141,6 +149,9 @@ public sealed class YamlReaderTests
         Assert.Equal(text, read.Text("a"));
     }
 
-    private static string Flatten(string yaml, string key) => string.Join(
-        ' ', ((ComposeMap)YamlReader.Read("c.yml", yaml)).Map(key)!.Entries.Select(static e => $"{e.Key}={((ComposeScalar)e.Value).Text}"));
+    private static string Flatten(string yaml, string key) =>
+        string.Join(
+            ' ',
+            ((ComposeMap)YamlReader.Read("c.yml", yaml)).Map(key)!.Entries.Select(static e => $"{e.Key}={((ComposeScalar)e.Value).Text}")
+        );
 }

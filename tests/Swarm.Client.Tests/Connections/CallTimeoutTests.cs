@@ -14,12 +14,12 @@ public sealed class CallTimeoutTests
         var invoker = new HangingInvoker();
         await using var client = new SwarmClient(invoker, Clock, TimeSpan.FromSeconds(7));
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal(
-            "the manager did not respond within 7 s. Check its log. Your change may already be applied.", error.Message);
+        Assert.Equal("the manager did not respond within 7 s. Check its log. Your change may already be applied.", error.Message);
         Assert.Equal(DateTime.UnixEpoch.AddSeconds(7), invoker.Deadline);
     }
 
@@ -33,26 +33,49 @@ public sealed class CallTimeoutTests
         public DateTime? Deadline { get; private set; }
 
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        )
         {
             Deadline = options.Deadline;
             Task<TResponse> response = Deadline is null
                 ? new TaskCompletionSource<TResponse>().Task
                 : System.Threading.Tasks.Task.FromException<TResponse>(new RpcException(new Status(StatusCode.DeadlineExceeded, "")));
             return new AsyncUnaryCall<TResponse>(
-                response, System.Threading.Tasks.Task.FromResult(new Metadata()), () => Status.DefaultSuccess, () => [], () => { });
+                response,
+                System.Threading.Tasks.Task.FromResult(new Metadata()),
+                () => Status.DefaultSuccess,
+                () => [],
+                () => { }
+            );
         }
 
         public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        ) => throw new NotSupportedException();
 
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        ) => throw new NotSupportedException();
 
         public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options
+        ) => throw new NotSupportedException();
 
         public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options
+        ) => throw new NotSupportedException();
     }
 }

@@ -86,7 +86,8 @@ public sealed class FromFileTests
         Assert.StartsWith(
             "Warning: this is an earlier state, because the managers have had no leader for at least 3 minutes.",
             person.Error,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.StartsWith("Warning: this is an earlier state", services.Error, StringComparison.Ordinal);
     }
 
@@ -164,8 +165,9 @@ public sealed class FromFileTests
 
         foreach (string address in new[] { "http://127.0.0.1:4242", "https://127.0.0.1:4242/path", "relative" })
         {
-            SwarmException e = Assert.Throws<SwarmException>(
-                () => SwarmClient.Connect(new Uri(address, UriKind.RelativeOrAbsolute), credentials));
+            SwarmException e = Assert.Throws<SwarmException>(() =>
+                SwarmClient.Connect(new Uri(address, UriKind.RelativeOrAbsolute), credentials)
+            );
             Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
         }
 
@@ -184,11 +186,14 @@ public sealed class FromFileTests
         (await managers.CtlAsync("client", "create", "bob", "-o", path)).FailedWith("already exists");
         (await managers.CtlAsync("client", "create", "bob", "--expires", "soon")).FailedWith("use a duration such as 30d or 12h");
         Assert.Matches(
-            @"(?m)^\w{25}  bob   read-only  \S.* ago  in 12 hours$", (await managers.CtlAsync("client", "ls")).Succeeded().Output);
+            @"(?m)^\w{25}  bob   read-only  \S.* ago  in 12 hours$",
+            (await managers.CtlAsync("client", "ls")).Succeeded().Output
+        );
 
         Assert.Equal("default\n", await NameOfClusterAsync(managers, path));
-        (await managers.CtlAsync("--client", path, "cluster", "update", "default", "--taskhistory", "7"))
-            .FailedWith("a client that may only read");
+        (await managers.CtlAsync("--client", path, "cluster", "update", "default", "--taskhistory", "7")).FailedWith(
+            "a client that may only read"
+        );
         (await managers.CtlAsync("--client", path, "client", "ls")).FailedWith("is for managers");
         (await managers.CtlAsync("--client", path, "--socket", "x", "node", "ls")).FailedWith("use --client or --socket, not both");
 
@@ -203,6 +208,13 @@ public sealed class FromFileTests
         return table.Split(' ')[^1];
     }
 
-    private static Task CreateConfigAsync(SwarmClient client, string name) => client.Configs.CreateAsync(
-        new ConfigSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8("data") }, Cancellation);
+    private static Task CreateConfigAsync(SwarmClient client, string name) =>
+        client.Configs.CreateAsync(
+            new ConfigSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Data = ByteString.CopyFromUtf8("data"),
+            },
+            Cancellation
+        );
 }

@@ -21,8 +21,11 @@ namespace Swarm.Client.Tests.Connections;
 /// </summary>
 internal sealed class ServedManagers : IAsyncDisposable
 {
-    private readonly ClusterBootstrap _bootstrap =
-        ClusterBootstrap.Create(OperatingSystemCertificateIssuer.Instance, SystemIdGenerator.Instance, TimeProvider.System);
+    private readonly ClusterBootstrap _bootstrap = ClusterBootstrap.Create(
+        OperatingSystemCertificateIssuer.Instance,
+        SystemIdGenerator.Instance,
+        TimeProvider.System
+    );
 
     private readonly ThreadPoolMailbox _mailbox = new("manager", TimeProvider.System);
     private readonly LocalProposer _proposer;
@@ -62,8 +65,9 @@ internal sealed class ServedManagers : IAsyncDisposable
             await managers.ServeAsync(hasSocket: i == 0);
         }
 
-        managers._statuses.Set(
-            [.. managers.Addresses.Select(static (a, i) => new ManagerMember($"node{i}", a, i == 0, Reachability.Reachable))]);
+        managers._statuses.Set([
+            .. managers.Addresses.Select(static (a, i) => new ManagerMember($"node{i}", a, i == 0, Reachability.Reachable)),
+        ]);
         return managers;
     }
 
@@ -105,17 +109,18 @@ internal sealed class ServedManagers : IAsyncDisposable
         Directory.Delete(Home, recursive: true);
     }
 
-    private Cluster NewCluster() => new()
-    {
-        Id = _bootstrap.ClusterId,
-        Spec = ClusterBootstrap.DefaultSpec,
-        RootCa = new RootCA
+    private Cluster NewCluster() =>
+        new()
         {
-            CaKey = _bootstrap.Ca.KeyPem,
-            CaCert = _bootstrap.Ca.CertificatePem,
-            JoinTokens = new JoinTokens { Worker = _bootstrap.WorkerToken.Text, Manager = _bootstrap.ManagerToken.Text },
-        },
-    };
+            Id = _bootstrap.ClusterId,
+            Spec = ClusterBootstrap.DefaultSpec,
+            RootCa = new RootCA
+            {
+                CaKey = _bootstrap.Ca.KeyPem,
+                CaCert = _bootstrap.Ca.CertificatePem,
+                JoinTokens = new JoinTokens { Worker = _bootstrap.WorkerToken.Text, Manager = _bootstrap.ManagerToken.Text },
+            },
+        };
 
     private async Task ServeAsync(bool hasSocket)
     {
@@ -124,7 +129,8 @@ internal sealed class ServedManagers : IAsyncDisposable
             Control.BindService(new ControlService(_writer, OperatingSystemCertificateIssuer.Instance)),
             Api.Logs.BindService(Logs),
             Api.Ext.Clients.BindService(
-                new ClientsService(_writer, OperatingSystemCertificateIssuer.Instance, TimeProvider.System, _statuses)),
+                new ClientsService(_writer, OperatingSystemCertificateIssuer.Instance, TimeProvider.System, _statuses)
+            ),
         ];
         int number = _servers.Count;
         services = [.. services.Select(s => s.With(new LossOfLeader(number, WithoutLeader)))];
@@ -138,7 +144,8 @@ internal sealed class ServedManagers : IAsyncDisposable
                 IsBlacklisted = id => _writer.Committed.All<Cluster>().Single().BlacklistedCertificates.ContainsKey(id),
                 StopGracePeriod = TimeSpan.Zero,
             },
-            new NodeCredentialsSource(_bootstrap.Node));
+            new NodeCredentialsSource(_bootstrap.Node)
+        );
         await server.StartAsync(TestContext.Current.CancellationToken);
         _servers.Add(server);
     }
@@ -146,7 +153,10 @@ internal sealed class ServedManagers : IAsyncDisposable
     private sealed class LossOfLeader(int manager, ConcurrentDictionary<int, DateTimeOffset> withoutLeader) : Interceptor
     {
         public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-            TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+            TRequest request,
+            ServerCallContext context,
+            UnaryServerMethod<TRequest, TResponse> continuation
+        )
         {
             if (withoutLeader.TryGetValue(manager, out DateTimeOffset since) && EarlierState.IsAccepted(context.RequestHeaders))
             {

@@ -19,8 +19,9 @@ public sealed class EventTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var options = new ObjectWatchOptions { ExistingReported = open.SetResult };
-        await using IAsyncEnumerator<ClusterEvent> events =
-            manager.Client.Events.WatchAsync(options, Cancellation).GetAsyncEnumerator(Cancellation);
+        await using IAsyncEnumerator<ClusterEvent> events = manager
+            .Client.Events.WatchAsync(options, Cancellation)
+            .GetAsyncEnumerator(Cancellation);
         Task<bool> next = events.MoveNextAsync().AsTask();
         await open.Task.WaitAsync(Cancellation);
 
@@ -43,10 +44,13 @@ public sealed class EventTests
 
         Assert.Equal(
             [
-                "Service create: web was created", "Task create: web.1 was created", "Task running: web.1 runs on node-1",
+                "Service create: web was created",
+                "Task create: web.1 was created",
+                "Task running: web.1 runs on node-1",
                 "Service remove: web was removed",
             ],
-            seen);
+            seen
+        );
     }
 
     [Theory]
@@ -97,7 +101,8 @@ public sealed class EventTests
 
         Assert.Equal(
             ["down: node-1 is DOWN (heartbeat failure)", "drain: node-1 has the availability DRAIN"],
-            Describe(old, now).Select(static e => $"{e.Action}: {e.Name} {e.Text}"));
+            Describe(old, now).Select(static e => $"{e.Action}: {e.Name} {e.Text}")
+        );
     }
 
     [Fact]
@@ -120,7 +125,10 @@ public sealed class EventTests
         await using var output = new LineWriter();
         var cli = new Cli(output, TextWriter.Null, manager.Time, _ => new SwarmClient(manager.Invoker, manager.Time), live: false);
         Task<int> command = App.RunAsync(
-            cli, ["events", "--filter", "type=service", "--filter", "event=create", "--format", "{{.Type}} {{.Event}}"], interrupt.Token);
+            cli,
+            ["events", "--filter", "type=service", "--filter", "event=create", "--format", "{{.Type}} {{.Event}}"],
+            interrupt.Token
+        );
 
         await manager.CreateServicesUntilAsync(() => output.HasLine.IsCompleted || command.IsCompleted);
         await interrupt.CancelAsync();
@@ -148,7 +156,11 @@ public sealed class EventTests
 
     private static IEnumerable<ClusterEvent> Describe(IStoreObject old, IStoreObject now, params Service[] services) =>
         EventDescriber.Describe(
-            new ObjectChange<IStoreObject>(ObjectChangeKind.Updated, now, old), _nodes, services.ToDictionary(static s => s.Id), TestManager.Now);
+            new ObjectChange<IStoreObject>(ObjectChangeKind.Updated, now, old),
+            _nodes,
+            services.ToDictionary(static s => s.Id),
+            TestManager.Now
+        );
 
     private sealed class LineWriter : StringWriter
     {

@@ -11,8 +11,9 @@ public sealed class FileProblemTests
         string path = Path.GetTempPath();
         SwarmException[] errors =
         [
-            await Assert.ThrowsAsync<SwarmException>(
-                () => BackupFile.CheckAsync(path, cancellationToken: TestContext.Current.CancellationToken)),
+            await Assert.ThrowsAsync<SwarmException>(() =>
+                BackupFile.CheckAsync(path, cancellationToken: TestContext.Current.CancellationToken)
+            ),
             Assert.Throws<SwarmException>(() => BackupKey.FromFile(path)),
             Assert.Throws<SwarmException>(() => ClientFile.Load(path)),
         ];

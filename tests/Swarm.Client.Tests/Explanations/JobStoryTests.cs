@@ -27,11 +27,18 @@ public sealed class JobStoryTests
     {
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
-        job.JobStatus = new JobStatus { JobIteration = new() { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now) };
+        job.JobStatus = new JobStatus
+        {
+            JobIteration = new() { Index = 3 },
+            LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now),
+        };
         ClusterTask[] tasks =
         [
-            Attempt(0, 90, TaskState.Failed, "exit 1"), Attempt(0, 80, TaskState.Complete), Attempt(1, 60, TaskState.Failed, "exit 2"),
-            Attempt(2, 40, TaskState.Shutdown), Attempt(3, 20, TaskState.Running),
+            Attempt(0, 90, TaskState.Failed, "exit 1"),
+            Attempt(0, 80, TaskState.Complete),
+            Attempt(1, 60, TaskState.Failed, "exit 2"),
+            Attempt(2, 40, TaskState.Shutdown),
+            Attempt(3, 20, TaskState.Running),
         ];
         var fields = new Samples.Swarmctl.FieldList();
         using var output = new StringWriter();
@@ -42,7 +49,8 @@ public sealed class JobStoryTests
         Assert.Matches(
             "History +: run 3 started at .* UTC, and has not ended\\s+History +: run 2 .* and was stopped\\s+"
                 + "History +: run 1 .* and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
-            output.ToString());
+            output.ToString()
+        );
 
         ClusterTask Attempt(ulong run, int age, TaskState state, string error = "")
         {
@@ -61,7 +69,8 @@ public sealed class JobStoryTests
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 2, MaxConcurrent = 2 };
         job.JobStatus = new JobStatus
         {
-            JobIteration = new ObjectVersion { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now),
+            JobIteration = new ObjectVersion { Index = 3 },
+            LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now),
         };
         ClusterTask[] tasks =
         [

@@ -21,7 +21,14 @@ public sealed class ServiceProgressTests
     public void Of_OneWaits_SaysWhy()
     {
         Service service = TestObjects.Service();
-        ClusterTask waiting = TestObjects.Task("b", service, 2, TaskState.Pending, "", "no suitable node (insufficient resources on 2 nodes)");
+        ClusterTask waiting = TestObjects.Task(
+            "b",
+            service,
+            2,
+            TaskState.Pending,
+            "",
+            "no suitable node (insufficient resources on 2 nodes)"
+        );
 
         ServiceProgress progress = ServiceProgress.Of(service, [TestObjects.Task("a", service), waiting]);
 
@@ -59,7 +66,10 @@ public sealed class ServiceProgressTests
     {
         Service service = TestObjects.Service(replicas: 1);
 
-        Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, [TestObjects.Task("a", service), TestObjects.Task("b", service)]).Phase);
+        Assert.Equal(
+            ServicePhase.Converging,
+            ServiceProgress.Of(service, [TestObjects.Task("a", service), TestObjects.Task("b", service)]).Phase
+        );
     }
 
     [Theory]
@@ -82,19 +92,36 @@ public sealed class ServiceProgressTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.PreviousSpec = TestObjects.Spec("web", replicas: 3);
-        service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "rollback completed" };
+        service.UpdateStatus = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.RollbackCompleted,
+            Message = "rollback completed",
+        };
 
         Assert.Equal(ServicePhase.Converged, ServiceProgress.Of(service, [TestObjects.Task("a", service)]).Phase);
     }
 
     [Theory]
-    [InlineData(UpdateStatus.Types.UpdateState.RollbackCompleted, "update rolled back", ServicePhase.RolledBack, "the update failed (exit 3)")]
+    [InlineData(
+        UpdateStatus.Types.UpdateState.RollbackCompleted,
+        "update rolled back",
+        ServicePhase.RolledBack,
+        "the update failed (exit 3)"
+    )]
     [InlineData(UpdateStatus.Types.UpdateState.Paused, "update paused", ServicePhase.Paused, "the update failed (exit 3)")]
     [InlineData(UpdateStatus.Types.UpdateState.RollbackPaused, "rollback paused", ServicePhase.Paused, "the rollback failed (exit 3)")]
     [InlineData(
-        UpdateStatus.Types.UpdateState.RollbackStarted, "update rolled back", ServicePhase.Converging, "rolling back, because the update failed (exit 3)")]
+        UpdateStatus.Types.UpdateState.RollbackStarted,
+        "update rolled back",
+        ServicePhase.Converging,
+        "rolling back, because the update failed (exit 3)"
+    )]
     public void Of_FailedUpdate_ContainsTheErrorOfTheFailedTask(
-        UpdateStatus.Types.UpdateState state, string message, ServicePhase phase, string reason)
+        UpdateStatus.Types.UpdateState state,
+        string message,
+        ServicePhase phase,
+        string reason
+    )
     {
         Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus { State = state, Message = message + " due to failure or early termination of task bad" };

@@ -30,7 +30,11 @@ public sealed class ServiceStoryTests
         ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         ServiceStory story = ServiceStory.Of(
-            service, [waiting, TestObjects.Task("o", other)], [CreateNode("n1", 4 * GiB), CreateNode("n2", 16 * GiB), drained, slow], _now);
+            service,
+            [waiting, TestObjects.Task("o", other)],
+            [CreateNode("n1", 4 * GiB), CreateNode("n2", 16 * GiB), drained, slow],
+            _now
+        );
 
         SlotStory slot = Assert.Single(story.Slots);
         Assert.Equal("0 of 1 task is running", story.Summary);
@@ -43,7 +47,8 @@ public sealed class ServiceStoryTests
                 "host-n3: is drained",
                 "host-n4: does not meet node.labels.disk==ssd",
             ],
-            slot.Obstacles.Select(static o => $"{o.Node}: {o.Text}"));
+            slot.Obstacles.Select(static o => $"{o.Node}: {o.Text}")
+        );
         Assert.Equal(PlacementReason.ConstraintNotMet, slot.Obstacles[1].Reason);
         Assert.Contains("--label-add", slot.Advice, StringComparison.Ordinal);
     }
@@ -119,18 +124,31 @@ public sealed class ServiceStoryTests
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [old, next], [CreateNode("n1", GiB)], _now).Slots);
 
         Assert.StartsWith("Add a node, or allow more tasks with --replicas-max-per-node", slot.Advice, StringComparison.Ordinal);
-        Assert.Equal(isAdvised, slot.Advice.EndsWith("\"swarmctl service update web --update-order stop-first\"", StringComparison.Ordinal));
+        Assert.Equal(
+            isAdvised,
+            slot.Advice.EndsWith("\"swarmctl service update web --update-order stop-first\"", StringComparison.Ordinal)
+        );
     }
 
     [Theory]
     [InlineData("unauthorized: authentication required", "run \"docker login\"")]
-    [InlineData("pull access denied for web, repository does not exist or may require 'docker login'", "service update web --with-registry-auth")]
+    [InlineData(
+        "pull access denied for web, repository does not exist or may require 'docker login'",
+        "service update web --with-registry-auth"
+    )]
     [InlineData("manifest unknown", "Push the image")]
     public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(string error, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask failed = TestObjects.Ended(TestObjects.Task(
-            "a", service, state: TaskState.Rejected, err: $"image web:1 does not exist on this node and cannot be pulled: {error}"), 60);
+        ClusterTask failed = TestObjects.Ended(
+            TestObjects.Task(
+                "a",
+                service,
+                state: TaskState.Rejected,
+                err: $"image web:1 does not exist on this node and cannot be pulled: {error}"
+            ),
+            60
+        );
         failed.ServiceAnnotations = service.Spec.Annotations;
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
@@ -163,7 +181,9 @@ public sealed class ServiceStoryTests
         down.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
         ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [down, CreateNode("n2", GiB), CreateNode("n3", GiB)], _now).Slots);
+        SlotStory slot = Assert.Single(
+            ServiceStory.Of(service, [waiting], [down, CreateNode("n2", GiB), CreateNode("n3", GiB)], _now).Slots
+        );
 
         Assert.StartsWith("Bring host-n1 back", slot.Advice, StringComparison.Ordinal);
     }
@@ -174,7 +194,8 @@ public sealed class ServiceStoryTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.db==true" } };
-        Node former = CreateNode("n1", GiB), next = CreateNode("n2", GiB);
+        Node former = CreateNode("n1", GiB),
+            next = CreateNode("n2", GiB);
         former.Spec.Annotations = new Annotations { Labels = { ["db"] = "true" } };
         former.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
         next.Description.Hostname = former.Description.Hostname;
@@ -212,11 +233,30 @@ public sealed class ServiceStoryTests
         Service service = TestObjects.Service(replicas: 2);
         service.Spec.Task.Resources = new ResourceRequirements
         {
-            Reservations = new Resources { Generic = { new GenericResource { DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 } } } },
+            Reservations = new Resources
+            {
+                Generic =
+                {
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 },
+                    },
+                },
+            },
         };
         Node withGpu = CreateNode("n2", GiB);
-        withGpu.Description.Resources.Generic.Add(new GenericResource { DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 } });
-        var port = new PortConfig { PublishedPort = 8080, TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
+        withGpu.Description.Resources.Generic.Add(
+            new GenericResource
+            {
+                DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 },
+            }
+        );
+        var port = new PortConfig
+        {
+            PublishedPort = 8080,
+            TargetPort = 80,
+            PublishMode = PortConfig.Types.PublishMode.Host,
+        };
         ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
         waiting.Endpoint = new Endpoint { Ports = { port } };
         ClusterTask other = TestObjects.Task("o", new Service { Id = "s2", Spec = TestObjects.Spec("other") }, node: "n2");
@@ -232,14 +272,23 @@ public sealed class ServiceStoryTests
     {
         Service service = TestObjects.Service(replicas: 1);
         ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
-        waiting.Networks.Add(new NetworkAttachment
-        {
-            Network = new Network { Id = "net1", DriverState = new Driver { Name = "overlay" } }, Addresses = { "10.0.1.3/24" },
-        });
-        Node old = CreateNode("n1", GiB), plain = CreateNode("n2", GiB);
+        waiting.Networks.Add(
+            new NetworkAttachment
+            {
+                Network = new Network
+                {
+                    Id = "net1",
+                    DriverState = new Driver { Name = "overlay" },
+                },
+                Addresses = { "10.0.1.3/24" },
+            }
+        );
+        Node old = CreateNode("n1", GiB),
+            plain = CreateNode("n2", GiB);
         old.Description.Engine = new EngineDescription
         {
-            Plugins = { NetworkDrivers.Describe("host") }, Labels = { [NetworkDrivers.ProblemLabel] = "the kernel has no VXLAN." },
+            Plugins = { NetworkDrivers.Describe("host") },
+            Labels = { [NetworkDrivers.ProblemLabel] = "the kernel has no VXLAN." },
         };
         plain.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("host") } };
 
@@ -253,7 +302,13 @@ public sealed class ServiceStoryTests
     public void Of_PublishedPortOfAnotherProgram_NamesTheNodeAndTheReason()
     {
         Service service = TestObjects.Service(replicas: 1);
-        service.Endpoint = new Endpoint { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080 } } };
+        service.Endpoint = new Endpoint
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 8080 },
+            },
+        };
         Node[] nodes = [CreateNode("n1", GiB), CreateNode("n2", GiB)];
         Array.ForEach(nodes, static n => n.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } });
         nodes[1].Description.Engine.Labels[UnpublishedPorts.LabelOf(8080, "tcp")] = "another program uses it. Stop that program";
@@ -261,7 +316,9 @@ public sealed class ServiceStoryTests
         ServiceStory story = ServiceStory.Of(service, [TestObjects.Task("a", service)], nodes, _now);
 
         Assert.Equal(
-            "port 8080/tcp is not published on host-n2: another program uses it. Stop that program", Assert.Single(story.PortProblems));
+            "port 8080/tcp is not published on host-n2: another program uses it. Stop that program",
+            Assert.Single(story.PortProblems)
+        );
     }
 
     /// <summary>The tasks run, but they do not reach each other.</summary>
@@ -275,7 +332,11 @@ public sealed class ServiceStoryTests
         nodes[2].Description.Engine.Labels[NodeProblems.Label] = "the disk is full";
 
         ServiceStory story = ServiceStory.Of(
-            service, [TestObjects.Task("a", service, 1, node: "n1"), TestObjects.Task("b", service, 2, node: "n2")], nodes, _now);
+            service,
+            [TestObjects.Task("a", service, 1, node: "n1"), TestObjects.Task("b", service, 2, node: "n2")],
+            nodes,
+            _now
+        );
 
         Assert.Equal("on host-n2, this kernel does not support ESP", Assert.Single(story.NodeProblems));
     }
@@ -296,8 +357,9 @@ public sealed class ServiceStoryTests
     public void Of_RepeatedFailures_AreOneAttempt()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask[] failed = Array.ConvertAll(
-            ["a", "b", "c"], (string id) => TestObjects.Ended(TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3"), 60));
+        ClusterTask[] failed = Array.ConvertAll(["a", "b", "c"], (string id) =>
+            TestObjects.Ended(TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3"), 60)
+        );
         Array.ForEach(failed, static t => t.Status.Container = new ContainerStatus { ExitCode = 3 });
         ClusterTask next = TestObjects.Created(TestObjects.Task("d", service, state: TaskState.Starting), 2);
 
@@ -326,8 +388,16 @@ public sealed class ServiceStoryTests
         Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(
-            service, [TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Failed, err: "exit 3"), 60)], [CreateNode("n1", GiB)], _now).Slots);
+        SlotStory slot = Assert.Single(
+            ServiceStory
+                .Of(
+                    service,
+                    [TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Failed, err: "exit 3"), 60)],
+                    [CreateNode("n1", GiB)],
+                    _now
+                )
+                .Slots
+        );
 
         Assert.Equal(SlotCondition.Stopped, slot.Condition);
         Assert.Equal("failed on host-n1, and is not restarted, because its restart condition is 'none': exit 3", slot.Summary);
@@ -351,8 +421,9 @@ public sealed class ServiceStoryTests
         ClusterTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
         old.DesiredState = TaskState.Shutdown;
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(
-            service, [task, .. Enumerable.Repeat(old, others)], [CreateNode("n1", GiB)], _now).Slots);
+        SlotStory slot = Assert.Single(
+            ServiceStory.Of(service, [task, .. Enumerable.Repeat(old, others)], [CreateNode("n1", GiB)], _now).Slots
+        );
 
         Assert.Equal((SlotCondition.Waiting, summary), (slot.Condition, slot.Summary));
         Assert.Equal(_now - TimeSpan.FromSeconds(2), slot.Since);
@@ -373,7 +444,8 @@ public sealed class ServiceStoryTests
         Assert.Equal(
             "is prepared on host-n1, but cannot start: it waits for job import, which has failed: "
                 + "import.0 failed and is not restarted (its restart condition is 'none'): exit 3",
-            slot.Summary);
+            slot.Summary
+        );
         Assert.Equal("Correct the job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
@@ -385,8 +457,16 @@ public sealed class ServiceStoryTests
     {
         Service database = new() { Id = "s2", Spec = TestObjects.Spec("database", replicas: 0) };
 
-        Assert.EndsWith("it waits for service database, which has 0 replicas", ExplainWaiting("database", [database], []).Summary, StringComparison.Ordinal);
-        Assert.EndsWith("it waits for service cache, which does not exist", ExplainWaiting("cache", [database], []).Summary, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "it waits for service database, which has 0 replicas",
+            ExplainWaiting("database", [database], []).Summary,
+            StringComparison.Ordinal
+        );
+        Assert.EndsWith(
+            "it waits for service cache, which does not exist",
+            ExplainWaiting("cache", [database], []).Summary,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -398,7 +478,9 @@ public sealed class ServiceStoryTests
         string advice = ServiceStory.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
         Assert.Equal(
-            "Show the failed change with \"swarmctl service diff web\", and correct it with \"swarmctl service update web\"", advice);
+            "Show the failed change with \"swarmctl service diff web\", and correct it with \"swarmctl service update web\"",
+            advice
+        );
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
         service.PreviousSpec = TestObjects.Spec("web");
         advice = ServiceStory.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
@@ -429,7 +511,8 @@ public sealed class ServiceStoryTests
             service,
             [TestObjects.Task("a", service), TestObjects.Ended(TestObjects.Task("b", service, 2, TaskState.Shutdown), 60)],
             [CreateNode("n1", GiB)],
-            _now);
+            _now
+        );
 
         Assert.Equal("web.1", Assert.Single(story.Slots).Name);
     }
@@ -469,14 +552,14 @@ public sealed class ServiceStoryTests
         ClusterTask task = TestObjects.Created(TestObjects.Task("w", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = after } };
-        return Assert.Single(
-            ServiceStory.Of(service, [task, .. tasks], [CreateNode("n1", GiB)], _now, [service, .. services]).Slots);
+        return Assert.Single(ServiceStory.Of(service, [task, .. tasks], [CreateNode("n1", GiB)], _now, [service, .. services]).Slots);
     }
 
-    private static ResourceRequirements Reserve(long bytes, decimal cpus) => new()
-    {
-        Reservations = new Resources { MemoryBytes = bytes, NanoCpus = (long)(cpus * 1_000_000_000) },
-    };
+    private static ResourceRequirements Reserve(long bytes, decimal cpus) =>
+        new()
+        {
+            Reservations = new Resources { MemoryBytes = bytes, NanoCpus = (long)(cpus * 1_000_000_000) },
+        };
 
     private static Node CreateNode(string id, long bytes)
     {

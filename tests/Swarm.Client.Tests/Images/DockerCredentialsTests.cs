@@ -19,12 +19,14 @@ public sealed class DockerCredentialsTests : IDisposable
     [InlineData("other.example.com/app", null)]
     public async Task Find_Image_ReturnsTheUserOfItsRegistry(string image, string? user)
     {
-        Write($$"""
+        Write(
+            $$"""
             {"auths":{
               "https://index.docker.io/v1/":{"auth":"{{Auth("hub")}}"},
               "registry.example.com":{"auth":"{{Auth("own")}}"},
               "https://old.example.com/v1/":{"auth":"{{Auth("old")}}"} } }
-            """);
+            """
+        );
 
         RegistryCredentials? found = await DockerCredentials.FindAsync(image, _folder, TestContext.Current.CancellationToken);
 
@@ -41,8 +43,9 @@ public sealed class DockerCredentialsTests : IDisposable
     {
         Write("no json");
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => DockerCredentials.FindAsync("nginx", _folder, TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            DockerCredentials.FindAsync("nginx", _folder, TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains(Path.Combine(_folder, "config.json"), e.Message, StringComparison.Ordinal);
     }
@@ -52,8 +55,9 @@ public sealed class DockerCredentialsTests : IDisposable
     {
         Write("""{"credsStore":"does-not-exist"}""");
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => DockerCredentials.FindAsync("nginx", _folder, TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            DockerCredentials.FindAsync("nginx", _folder, TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains("docker-credential-does-not-exist", e.Message, StringComparison.Ordinal);
     }
@@ -66,13 +70,16 @@ public sealed class DockerCredentialsTests : IDisposable
     [InlineData("other.example.com/app", "for-others")]
     public async Task Find_SeveralHelpers_UsesTheHelperOfTheRegistry(string image, string helper)
     {
-        Write("""
+        Write(
+            """
             {"credsStore":"for-others",
              "credHelpers":{"https://index.docker.io/v1/":"for-hub","registry.example.com":"for-own"}}
-            """);
+            """
+        );
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => DockerCredentials.FindAsync(image, _folder, TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            DockerCredentials.FindAsync(image, _folder, TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains($"docker-credential-{helper}, ", e.Message, StringComparison.Ordinal);
     }

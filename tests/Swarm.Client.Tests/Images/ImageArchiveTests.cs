@@ -16,8 +16,8 @@ public sealed class ImageArchiveTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task ReadNames_Archive_ReturnsThem(bool isCompressed) => Assert.Equal(
-        ["web:latest"], await ImageArchive.ReadNamesAsync(_files.Write("web.tar", isCompressed: isCompressed), Cancel));
+    public async Task ReadNames_Archive_ReturnsThem(bool isCompressed) =>
+        Assert.Equal(["web:latest"], await ImageArchive.ReadNamesAsync(_files.Write("web.tar", isCompressed: isCompressed), Cancel));
 
     [Theory]
     [InlineData("")]
@@ -45,9 +45,11 @@ public sealed class ImageArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task ComputeDigest_OtherProgram_Differs() => Assert.NotEqual(
-        await ImageArchive.ComputeDigestAsync(_files.Write("1.tar", "version 1"), Cancel),
-        await ImageArchive.ComputeDigestAsync(_files.Write("2.tar", "version 2"), Cancel));
+    public async Task ComputeDigest_OtherProgram_Differs() =>
+        Assert.NotEqual(
+            await ImageArchive.ComputeDigestAsync(_files.Write("1.tar", "version 1"), Cancel),
+            await ImageArchive.ComputeDigestAsync(_files.Write("2.tar", "version 2"), Cancel)
+        );
 
     [Fact]
     public async Task Rename_Image_HasOnlyTheNewNameAndTheSameContent()
@@ -57,8 +59,7 @@ public sealed class ImageArchiveTests : IDisposable
         await ImageArchive.RenameAsync(path, _files["new.tar"], "localhost/shop/web:12ab", Cancel);
 
         Assert.Equal(["localhost/shop/web:12ab"], await ImageArchive.ReadNamesAsync(_files["new.tar"], Cancel));
-        Assert.Equal(
-            await ImageArchive.ComputeDigestAsync(path, Cancel), await ImageArchive.ComputeDigestAsync(_files["new.tar"], Cancel));
+        Assert.Equal(await ImageArchive.ComputeDigestAsync(path, Cancel), await ImageArchive.ComputeDigestAsync(_files["new.tar"], Cancel));
 
         // Engines with containerd's image store read this file.
         string index = TestArchive.Read(_files["new.tar"], "index.json");

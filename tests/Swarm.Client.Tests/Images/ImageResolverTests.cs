@@ -50,20 +50,23 @@ public sealed class ImageResolverTests
     public async Task Resolve_RegistryWithTokens_GetsATokenWithThePassword()
     {
         using var resolver = new ImageResolver(handler: new Registry(this, static request =>
-        {
-            if (request.RequestUri!.Host == "auth.example.com")
             {
-                Assert.Equal("YWRhOng=", request.Headers.Authorization?.Parameter);
-                return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"token":"t1"}""") };
-            }
+                if (request.RequestUri!.Host == "auth.example.com")
+                {
+                    Assert.Equal("YWRhOng=", request.Headers.Authorization?.Parameter);
+                    return new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"token":"t1"}""") };
+                }
 
-            return request.Headers.Authorization?.ToString() == "Bearer t1"
-                ? Manifest()
-                : Challenge("""Bearer realm="https://auth.example.com/token",service="registry",scope="repository:team/app:pull" """);
-        }));
+                return request.Headers.Authorization?.ToString() == "Bearer t1"
+                    ? Manifest()
+                    : Challenge("""Bearer realm="https://auth.example.com/token",service="registry",scope="repository:team/app:pull" """);
+            }));
 
         ResolvedImage resolved = await resolver.ResolveAsync(
-            "registry.example.com/team/app", new RegistryCredentials { Username = "ada", Password = "x" }, TestContext.Current.CancellationToken);
+            "registry.example.com/team/app",
+            new RegistryCredentials { Username = "ada", Password = "x" },
+            TestContext.Current.CancellationToken
+        );
 
         Assert.EndsWith(Digest, resolved.Reference, StringComparison.Ordinal);
         Assert.Equal("https://auth.example.com/token?service=registry&scope=repository%3Ateam%2Fapp%3Apull", _requests[1]);
@@ -73,11 +76,17 @@ public sealed class ImageResolverTests
     [Fact]
     public async Task Resolve_RegistryWithPassword_SendsIt()
     {
-        using var resolver = new ImageResolver(handler: new Registry(this, static request =>
-            request.Headers.Authorization?.ToString() == "Basic YWRhOng=" ? Manifest() : Challenge("Basic realm=\"registry\"")));
+        using var resolver = new ImageResolver(
+            handler: new Registry(this, static request =>
+                request.Headers.Authorization?.ToString() == "Basic YWRhOng=" ? Manifest() : Challenge("Basic realm=\"registry\"")
+            )
+        );
 
         ResolvedImage resolved = await resolver.ResolveAsync(
-            "registry.example.com/app", new RegistryCredentials { Username = "ada", Password = "x" }, TestContext.Current.CancellationToken);
+            "registry.example.com/app",
+            new RegistryCredentials { Username = "ada", Password = "x" },
+            TestContext.Current.CancellationToken
+        );
 
         Assert.EndsWith(Digest, resolved.Reference, StringComparison.Ordinal);
     }
@@ -85,8 +94,11 @@ public sealed class ImageResolverTests
     [Fact]
     public async Task Resolve_RegistryOnThisMachineWithoutTls_IsUsed()
     {
-        using var resolver = new ImageResolver(handler: new Registry(this, static request =>
-            request.RequestUri!.Scheme == "http" ? Manifest() : throw new HttpRequestException("no TLS")));
+        using var resolver = new ImageResolver(
+            handler: new Registry(this, static request =>
+                request.RequestUri!.Scheme == "http" ? Manifest() : throw new HttpRequestException("no TLS")
+            )
+        );
 
         await resolver.ResolveAsync("localhost:5000/app", cancellationToken: TestContext.Current.CancellationToken);
 
@@ -102,8 +114,9 @@ public sealed class ImageResolverTests
     {
         using var resolver = new ImageResolver(handler: new Registry(this, _ => new HttpResponseMessage(status)));
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => resolver.ResolveAsync("registry.example.com/app:1", cancellationToken: TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            resolver.ResolveAsync("registry.example.com/app:1", cancellationToken: TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal(code, e.Code);
         Assert.Contains("registry.example.com", e.Message, StringComparison.Ordinal);
@@ -114,7 +127,10 @@ public sealed class ImageResolverTests
     {
         var time = new FakeTimeProvider();
         using var resolver = new ImageResolver(TimeSpan.FromSeconds(3), new SilentRegistry(), time);
-        Task<ResolvedImage> resolving = resolver.ResolveAsync("registry.example.com/app", cancellationToken: TestContext.Current.CancellationToken);
+        Task<ResolvedImage> resolving = resolver.ResolveAsync(
+            "registry.example.com/app",
+            cancellationToken: TestContext.Current.CancellationToken
+        );
 
         time.Advance(TimeSpan.FromSeconds(3));
 
@@ -136,18 +152,28 @@ public sealed class ImageResolverTests
     [Fact]
     public async Task Inspect_ImageForOnePlatform_ReadsItsConfiguration()
     {
-        using var resolver = new ImageResolver(handler: new Registry(this, static request =>
-            request.RequestUri!.AbsolutePath.Contains("/blobs/", StringComparison.Ordinal)
-                ? new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"os":"linux","architecture":"arm64"}""") }
-                : new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"config":{"digest":"sha256:c1"}}""") }));
+        using var resolver = new ImageResolver(
+            handler: new Registry(this, static request =>
+                request.RequestUri!.AbsolutePath.Contains("/blobs/", StringComparison.Ordinal)
+                    ? new HttpResponseMessage(HttpStatusCode.OK)
+                    {
+                        Content = new StringContent("""{"os":"linux","architecture":"arm64"}"""),
+                    }
+                    : new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent("""{"config":{"digest":"sha256:c1"}}""") }
+            )
+        );
 
         ImageManifest manifest = await resolver.InspectAsync(
-            $"registry.example.com/app@{Digest}", cancellationToken: TestContext.Current.CancellationToken);
+            $"registry.example.com/app@{Digest}",
+            cancellationToken: TestContext.Current.CancellationToken
+        );
 
         Assert.Equal(Digest, manifest.Digest);
         Assert.Equal([new ImagePlatform("linux", "arm64", "")], manifest.Platforms);
         Assert.Equal(
-            [$"https://registry.example.com/v2/app/manifests/{Digest}", "https://registry.example.com/v2/app/blobs/sha256:c1"], _requests);
+            [$"https://registry.example.com/v2/app/manifests/{Digest}", "https://registry.example.com/v2/app/blobs/sha256:c1"],
+            _requests
+        );
     }
 
     [Fact]
@@ -162,10 +188,12 @@ public sealed class ImageResolverTests
         Assert.Single(spec.Task.Placement.Constraints);
     }
 
-    private static HttpResponseMessage Manifest() => new(HttpStatusCode.OK)
-    {
-        Headers = { { "Docker-Content-Digest", Digest } }, Content = new StringContent(Index, Encoding.UTF8, "application/json"),
-    };
+    private static HttpResponseMessage Manifest() =>
+        new(HttpStatusCode.OK)
+        {
+            Headers = { { "Docker-Content-Digest", Digest } },
+            Content = new StringContent(Index, Encoding.UTF8, "application/json"),
+        };
 
     private static HttpResponseMessage Challenge(string text)
     {

@@ -25,14 +25,24 @@ internal sealed class TestArchive : IDisposable
         using Stream content = isCompressed ? new GZipStream(file, CompressionLevel.Fastest) : file;
         using var writer = new TarWriter(content);
         Add(writer, "layer/layer.tar", CreateLayer(program, built));
-        Add(writer, "config.json", Encoding.UTF8.GetBytes($$"""
-            {"os":"linux","architecture":"amd64","created":"{{built:O}}",
-             "config":{"Entrypoint":["/app/web"],"Labels":{"org.opencontainers.image.created":"{{built:O}}","kind":"web"} } }
-            """));
-        Add(writer, "index.json", """
+        Add(
+            writer,
+            "config.json",
+            Encoding.UTF8.GetBytes(
+                $$"""
+                {"os":"linux","architecture":"amd64","created":"{{built:O}}",
+                 "config":{"Entrypoint":["/app/web"],"Labels":{"org.opencontainers.image.created":"{{built:O}}","kind":"web"} } }
+                """
+            )
+        );
+        Add(
+            writer,
+            "index.json",
+            """
             {"schemaVersion":2,"manifests":[{"digest":"sha256:1",
              "annotations":{"io.containerd.image.name":"docker.io/library/web:latest","org.opencontainers.image.ref.name":"latest"}}]}
-            """u8.ToArray());
+            """u8.ToArray()
+        );
         Add(writer, "manifest.json", """[{"Config":"config.json","RepoTags":["web:latest"],"Layers":["layer/layer.tar"]}]"""u8.ToArray());
         return this[name];
     }
@@ -63,7 +73,11 @@ internal sealed class TestArchive : IDisposable
         string digests = string.Join(',', layers.Select(static l => $"\"sha256:{l.Split('=')[^1]}\""));
         string files = string.Join(',', layers.Select(static l => $"\"{l.Split('=')[0]}/layer.tar\""));
         Add(writer, "config.json", Encoding.UTF8.GetBytes($$"""{"rootfs":{"type":"layers","diff_ids":[{{digests}}]} }"""));
-        Add(writer, "manifest.json", Encoding.UTF8.GetBytes($$"""[{"Config":"config.json","RepoTags":["web:latest"],"Layers":[{{files}}]}]"""));
+        Add(
+            writer,
+            "manifest.json",
+            Encoding.UTF8.GetBytes($$"""[{"Config":"config.json","RepoTags":["web:latest"],"Layers":[{{files}}]}]""")
+        );
         return this[name];
     }
 
@@ -105,10 +119,13 @@ internal sealed class TestArchive : IDisposable
         using (var compressed = new GZipStream(layer, CompressionLevel.Fastest, leaveOpen: true))
         using (var writer = new TarWriter(compressed))
         {
-            writer.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, "app/web")
-            {
-                DataStream = new MemoryStream(Encoding.UTF8.GetBytes(program)), ModificationTime = built,
-            });
+            writer.WriteEntry(
+                new PaxTarEntry(TarEntryType.RegularFile, "app/web")
+                {
+                    DataStream = new MemoryStream(Encoding.UTF8.GetBytes(program)),
+                    ModificationTime = built,
+                }
+            );
         }
 
         return layer.ToArray();

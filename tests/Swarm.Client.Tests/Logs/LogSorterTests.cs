@@ -10,16 +10,16 @@ namespace Swarm.Client.Tests;
 public sealed class LogSorterTests
 {
     [Fact]
-    public async Task Sort_LinesOfSeveralTasks_AreInTheOrderOfTime() => Assert.Equal(
-        "a1 b2 a3 c4 b5", await SortAsync(1_000_000, Line("b", 2), Line("b", 5), Line("a", 1), Line("a", 3), Line("c", 4)));
+    public async Task Sort_LinesOfSeveralTasks_AreInTheOrderOfTime() =>
+        Assert.Equal("a1 b2 a3 c4 b5", await SortAsync(1_000_000, Line("b", 2), Line("b", 5), Line("a", 1), Line("a", 3), Line("c", 4)));
 
     [Fact]
-    public async Task Sort_ClockOfANodeGoesBack_KeepsTheOrderOfTheTask() => Assert.Equal(
-        "b4 a5 a3 a6", await SortAsync(1_000_000, Line("a", 5), Line("a", 3), Line("a", 6), Line("b", 4)));
+    public async Task Sort_ClockOfANodeGoesBack_KeepsTheOrderOfTheTask() =>
+        Assert.Equal("b4 a5 a3 a6", await SortAsync(1_000_000, Line("a", 5), Line("a", 3), Line("a", 6), Line("b", 4)));
 
     [Fact]
-    public async Task Sort_MoreThanTheMemory_ReturnsTheOldestLinesEarlier() => Assert.Equal(
-        "b2 a1 b5", await SortAsync(400, Line("b", 2), Line("b", 5), Line("a", 1)));
+    public async Task Sort_MoreThanTheMemory_ReturnsTheOldestLinesEarlier() =>
+        Assert.Equal("b2 a1 b5", await SortAsync(400, Line("b", 2), Line("b", 5), Line("a", 1)));
 
     [Fact]
     public async Task Sort_StreamFails_ReturnsAllLinesBeforeTheError()
@@ -65,10 +65,16 @@ public sealed class LogSorterTests
         }
     }
 
-    private static LogMessage Line(string task, long second) => new()
-    {
-        Context = new LogContext { ServiceId = "s1", TaskId = task, NodeId = "n1" },
-        Data = ByteString.CopyFromUtf8($"{task}{second}"),
-        Timestamp = new Timestamp { Seconds = second },
-    };
+    private static LogMessage Line(string task, long second) =>
+        new()
+        {
+            Context = new LogContext
+            {
+                ServiceId = "s1",
+                TaskId = task,
+                NodeId = "n1",
+            },
+            Data = ByteString.CopyFromUtf8($"{task}{second}"),
+            Timestamp = new Timestamp { Seconds = second },
+        };
 }

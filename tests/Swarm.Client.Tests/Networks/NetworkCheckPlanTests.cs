@@ -10,12 +10,20 @@ namespace Swarm.Client.Tests.Networks;
 public sealed class NetworkCheckPlanTests
 {
     [Fact]
-    public void CreateChecks_ServiceWithAVirtualAddress_ChecksNamePortsAndAllAddresses() => Assert.Equal(
-        [
-            "node networks", "name web.front", "connection 10.0.1.2:80", "port 30000",
-            "address 10.0.1.11", "address 10.0.1.12", "address 10.0.1.201", "address 10.0.1.202",
-        ],
-        NetworkCheckPlan.CreateChecks(Create(2), [Front]).Select(static c => c.ToString()));
+    public void CreateChecks_ServiceWithAVirtualAddress_ChecksNamePortsAndAllAddresses() =>
+        Assert.Equal(
+            [
+                "node networks",
+                "name web.front",
+                "connection 10.0.1.2:80",
+                "port 30000",
+                "address 10.0.1.11",
+                "address 10.0.1.12",
+                "address 10.0.1.201",
+                "address 10.0.1.202",
+            ],
+            NetworkCheckPlan.CreateChecks(Create(2), [Front]).Select(static c => c.ToString())
+        );
 
     [Fact]
     public void CreateChecks_StoppedTask_IsNotChecked()
@@ -40,9 +48,11 @@ public sealed class NetworkCheckPlanTests
     }
 
     [Fact]
-    public void GetPorts_PortOfAllNodes_HasOneTargetForEachNode() => Assert.Equal(
-        ["node-1 192.0.2.1:30000", "node-2 192.0.2.2:30000"],
-        NetworkCheckPlan.GetPorts(Create(2)).Select(static p => $"{p.Place} {p.EndPoint}"));
+    public void GetPorts_PortOfAllNodes_HasOneTargetForEachNode() =>
+        Assert.Equal(
+            ["node-1 192.0.2.1:30000", "node-2 192.0.2.2:30000"],
+            NetworkCheckPlan.GetPorts(Create(2)).Select(static p => $"{p.Place} {p.EndPoint}")
+        );
 
     [Theory]
     [InlineData("0.0.0.0")]
@@ -73,7 +83,13 @@ public sealed class NetworkCheckPlanTests
         NetworkSnapshot state = Create(1);
         PortConfig port = state.Services[0].Endpoint.Ports[0];
         (port.PublishMode, port.PublishedPort) = (PortConfig.Types.PublishMode.Host, 0);
-        state.Tasks[0].Status.PortStatus = new PortStatus { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 49153 } } };
+        state.Tasks[0].Status.PortStatus = new PortStatus
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 49153 },
+            },
+        };
 
         Assert.Equal(49153, Assert.Single(NetworkCheckPlan.GetPorts(state)).EndPoint.Port);
     }

@@ -12,7 +12,8 @@ public sealed class NetworkCheckRoundsTests
 
     private static readonly Network _small = new()
     {
-        Id = "small-id", Spec = new NetworkSpec { Annotations = new Annotations { Name = "small" } },
+        Id = "small-id",
+        Spec = new NetworkSpec { Annotations = new Annotations { Name = "small" } },
     };
 
     [Fact]
@@ -47,8 +48,9 @@ public sealed class NetworkCheckRoundsTests
         NetworkSnapshot state = Create(1);
         var failed = new NodeCheckResults(state.Nodes[0], "the network front is not connected", []);
 
-        NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(
-            state, [Front], (_, _) => Task.FromResult<IReadOnlyList<NodeCheckResults>>([failed]));
+        NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(state, [Front], (_, _) =>
+            Task.FromResult<IReadOnlyList<NodeCheckResults>>([failed])
+        );
 
         Assert.Equal([failed], outcome.Nodes);
         Assert.Empty(outcome.Skipped);
@@ -60,8 +62,9 @@ public sealed class NetworkCheckRoundsTests
         NetworkSnapshot state = Create(1);
         var waiting = new NodeCheckResults(state.Nodes[0], $"{Waiting}network front {NoAddress}", []) { IsWaiting = true };
 
-        NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(
-            state, [Front], (_, _) => Task.FromResult<IReadOnlyList<NodeCheckResults>>([waiting]));
+        NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(state, [Front], (_, _) =>
+            Task.FromResult<IReadOnlyList<NodeCheckResults>>([waiting])
+        );
 
         Assert.Empty(outcome.Nodes);
         Assert.Equal(Front, Assert.Single(outcome.Skipped).Network);

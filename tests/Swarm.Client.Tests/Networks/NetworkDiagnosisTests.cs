@@ -24,11 +24,11 @@ public sealed class NetworkDiagnosisTests
     public void Create_TwoNodesDoNotReachEachOther_NamesThePortAndBothAddresses()
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => node switch
-        {
-            1 => [Lost(TaskAddress(2)), Lost(BalancerAddress(2))],
-            2 => [Lost(TaskAddress(1)), Lost(BalancerAddress(1))],
-            _ => [],
-        }).Problems);
+                {
+                    1 => [Lost(TaskAddress(2)), Lost(BalancerAddress(2))],
+                    2 => [Lost(TaskAddress(1)), Lost(BalancerAddress(1))],
+                    _ => [],
+                }).Problems);
 
         Assert.Equal("tasks on node-1 and node-2 do not reach each other", problem.Description);
         Assert.Equal("the administrator of the firewalls between node-1 and node-2", problem.Owner);
@@ -40,7 +40,8 @@ public sealed class NetworkDiagnosisTests
     public void Create_OneDirectionIsLost_NamesTheSenderFirst()
     {
         NetworkProblem problem = Assert.Single(
-            Diagnose(Create(2), node => node == 2 ? [Lost(TaskAddress(1)), Lost(BalancerAddress(1))] : []).Problems);
+            Diagnose(Create(2), node => node == 2 ? [Lost(TaskAddress(1)), Lost(BalancerAddress(1))] : []).Problems
+        );
 
         Assert.Equal("tasks on node-2 do not reach tasks on node-1", problem.Description);
     }
@@ -84,8 +85,9 @@ public sealed class NetworkDiagnosisTests
     {
         const string NoEsp = "this kernel does not support ESP, which encrypted networks need. Load its modules";
 
-        NetworkReport report = Diagnose(
-            AddEncryptedNetwork(Create(2)), node => [$"node networks - {NoEsp}", Lost(EncryptedAddress(3 - node))]);
+        NetworkReport report = Diagnose(AddEncryptedNetwork(Create(2)), node =>
+            [$"node networks - {NoEsp}", Lost(EncryptedAddress(3 - node))]
+        );
 
         Assert.Equal([$"node-1 reports: {NoEsp}", $"node-2 reports: {NoEsp}"], report.Problems.Select(static p => p.Description));
     }
@@ -94,7 +96,8 @@ public sealed class NetworkDiagnosisTests
     public void Create_OnlyEncryptedPacketsAreLost_NamesTheProtocol()
     {
         NetworkProblem problem = Assert.Single(
-            Diagnose(AddEncryptedNetwork(Create(2)), node => [Lost(EncryptedAddress(3 - node))]).Problems);
+            Diagnose(AddEncryptedNetwork(Create(2)), node => [Lost(EncryptedAddress(3 - node))]).Problems
+        );
 
         Assert.Equal("tasks on node-1 and node-2 do not reach each other in encrypted networks", problem.Description);
         Assert.Equal("allow IP protocol 50 (ESP) between 192.0.2.1 and 192.0.2.2, in both directions", problem.Advice);
@@ -109,8 +112,12 @@ public sealed class NetworkDiagnosisTests
 
         Assert.Equal(
             new NetworkProblem(
-                "network front has no free address, so it was not checked", "an operator of the cluster", "remove tasks from this network"),
-            Assert.Single(report.Problems));
+                "network front has no free address, so it was not checked",
+                "an operator of the cluster",
+                "remove tasks from this network"
+            ),
+            Assert.Single(report.Problems)
+        );
         Assert.Empty(report.Notes);
     }
 
@@ -119,7 +126,9 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkSnapshot state = Create(2);
         NodeCheckResults[] waiting =
-            [.. state.Nodes.Select(static n => new NodeCheckResults(n, "no suitable node", []) { IsWaiting = true })];
+        [
+            .. state.Nodes.Select(static n => new NodeCheckResults(n, "no suitable node", []) { IsWaiting = true }),
+        ];
 
         NetworkProblem problem = Assert.Single(NetworkDiagnosis.Create(state, [Front], waiting, []).Problems);
 
@@ -130,12 +139,23 @@ public sealed class NetworkDiagnosisTests
     [Fact]
     public void Create_LargePacketsAreLost_GivesTheSizeForNewNetworks()
     {
-        NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => node == 1
-            ? [$"address {TaskAddress(2)} 1404 larger packets are lost", $"address {BalancerAddress(2)} 1400 larger packets are lost"]
-            : []).Problems);
+        NetworkProblem problem = Assert.Single(
+            Diagnose(Create(2), node =>
+                node == 1
+                    ?
+                    [
+                        $"address {TaskAddress(2)} 1404 larger packets are lost",
+                        $"address {BalancerAddress(2)} 1400 larger packets are lost",
+                    ]
+                    : []
+            ).Problems
+        );
 
         Assert.StartsWith(
-            "packets of more than 1400 bytes are lost between tasks on node-1 and node-2", problem.Description, StringComparison.Ordinal);
+            "packets of more than 1400 bytes are lost between tasks on node-1 and node-2",
+            problem.Description,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith("--opt com.docker.network.driver.mtu=1450", problem.Advice, StringComparison.Ordinal);
     }
 
@@ -143,7 +163,8 @@ public sealed class NetworkDiagnosisTests
     public void Create_OnlySmallPacketsArrive_SuggestsNoNewNetworks()
     {
         NetworkProblem problem = Assert.Single(
-            Diagnose(Create(2), node => node == 1 ? [$"address {TaskAddress(2)} 1272 larger packets are lost"] : []).Problems);
+            Diagnose(Create(2), node => node == 1 ? [$"address {TaskAddress(2)} 1272 larger packets are lost"] : []).Problems
+        );
 
         Assert.Equal("allow larger packets on these links", problem.Advice);
     }
@@ -232,7 +253,11 @@ public sealed class NetworkDiagnosisTests
 
         PublishedPortTarget target = Assert.Single(NetworkCheckPlan.GetPorts(state));
         NetworkReport report = NetworkDiagnosis.Create(
-            state, [Front], [Results(state, 1), Results(state, 2)], [new PublishedPortResult(target, "no response")]);
+            state,
+            [Front],
+            [Results(state, 1), Results(state, 2)],
+            [new PublishedPortResult(target, "no response")]
+        );
 
         Assert.Equal(description, Assert.Single(report.Problems).Description);
     }
@@ -298,7 +323,8 @@ public sealed class NetworkDiagnosisTests
         Assert.StartsWith(
             "node-2 cannot check networks: another node on this machine already connects tasks. Published",
             Assert.Single(report.Notes),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal("node-1", Assert.Single(NetworkCheckPlan.GetPorts(state)).Place);
     }
 
@@ -306,14 +332,29 @@ public sealed class NetworkDiagnosisTests
     public void Create_PublishedUdpPort_IsANote()
     {
         NetworkSnapshot state = Create(1);
-        state.Services[0].Endpoint.Ports.Add(
-            new PortConfig { Protocol = PortConfig.Types.Protocol.Udp, PublishedPort = 30053, TargetPort = 53 });
+        state
+            .Services[0]
+            .Endpoint.Ports.Add(
+                new PortConfig
+                {
+                    Protocol = PortConfig.Types.Protocol.Udp,
+                    PublishedPort = 30053,
+                    TargetPort = 53,
+                }
+            );
 
-        Assert.EndsWith("only TCP has connections: 30053/udp of web", Assert.Single(Diagnose(state, node => []).Notes), StringComparison.Ordinal);
+        Assert.EndsWith(
+            "only TCP has connections: 30053/udp of web",
+            Assert.Single(Diagnose(state, node => []).Notes),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
-    [InlineData("", "these nodes cannot keep addresses: node-2 (an older version), node-3 (needs nftables), node-4 (a Docker Engine in swarm mode)")]
+    [InlineData(
+        "",
+        "these nodes cannot keep addresses: node-2 (an older version), node-3 (needs nftables), node-4 (a Docker Engine in swarm mode)"
+    )]
     [InlineData("local", "these nodes cannot keep addresses: node-4 (a Docker Engine in swarm mode)")]
     [InlineData("keep-address=false", "keep-address=false is set")]
     public void Create_TranslatedAddresses_AreANoteWithTheReason(string options, string reason)
@@ -335,15 +376,21 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkSnapshot state = Create(1);
         Api.Objects.Network lan = Front.Clone();
-        (lan.DriverState, lan.Ipam) = (new Driver { Name = "macvlan" }, new IPAMOptions { Configs = { new IPAMConfig { Subnet = "192.0.2.0/24" } } });
-        state.Tasks[0].Networks.Add([new Api.Objects.NetworkAttachment { Network = Ingress }, new Api.Objects.NetworkAttachment { Network = lan }]);
+        (lan.DriverState, lan.Ipam) = (
+            new Driver { Name = "macvlan" },
+            new IPAMOptions { Configs = { new IPAMConfig { Subnet = "192.0.2.0/24" } } }
+        );
+        state
+            .Tasks[0]
+            .Networks.Add([new Api.Objects.NetworkAttachment { Network = Ingress }, new Api.Objects.NetworkAttachment { Network = lan }]);
 
         Assert.Equal(
             [
                 "the addresses of clients are translated for 30000/tcp of web, because the network front has the driver macvlan",
                 "the addresses of clients in 192.0.2.0/24 are translated, because a network of the cluster has this range. node-1 is in it, too",
             ],
-            NetworkDiagnosis.Create(state, [Front], [], []).Notes);
+            NetworkDiagnosis.Create(state, [Front], [], []).Notes
+        );
     }
 
     private static string Lost(string address) => $"address {address} - no response";
@@ -357,8 +404,9 @@ public sealed class NetworkDiagnosisTests
         network.Spec.DriverConfig = new Driver { Name = NetworkObjects.Overlay, Options = { [NetworkObjects.EncryptedOption] = "" } };
         for (int i = 0; i < state.Tasks.Count; i++)
         {
-            state.Tasks[i].Networks.Add(
-                new Api.Objects.NetworkAttachment { Network = network, Addresses = { EncryptedAddress(i + 1) + "/24" } });
+            state
+                .Tasks[i]
+                .Networks.Add(new Api.Objects.NetworkAttachment { Network = network, Addresses = { EncryptedAddress(i + 1) + "/24" } });
         }
 
         return state;
@@ -367,8 +415,12 @@ public sealed class NetworkDiagnosisTests
     private static NetworkReport Diagnose(NetworkSnapshot state, Func<int, string[]> results, int[]? closedPorts = null)
     {
         NodeCheckResults[] nodes = [.. state.Nodes.Select((_, i) => Results(state, i + 1, results(i + 1)))];
-        PublishedPortResult[] ports = [.. NetworkCheckPlan.GetPorts(state)
-            .Select(p => new PublishedPortResult(p, closedPorts?.Contains(p.NodeId[1] - '0') == true ? "refused" : ""))];
+        PublishedPortResult[] ports =
+        [
+            .. NetworkCheckPlan
+                .GetPorts(state)
+                .Select(p => new PublishedPortResult(p, closedPorts?.Contains(p.NodeId[1] - '0') == true ? "refused" : "")),
+        ];
         return NetworkDiagnosis.Create(state, [Front], nodes, ports);
     }
 }

@@ -13,22 +13,33 @@ internal static class NetworkedCluster
 {
     public const string VirtualAddress = "10.0.1.2";
 
-    public static Network Ingress { get; } = new()
-    {
-        Id = "ingress-id", Spec = new NetworkSpec { Annotations = new Annotations { Name = "ingress" }, Ingress = true },
-    };
+    public static Network Ingress { get; } =
+        new()
+        {
+            Id = "ingress-id",
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "ingress" },
+                Ingress = true,
+            },
+        };
 
-    public static Network Front { get; } = new()
-    {
-        Id = "front-id", Spec = new NetworkSpec { Annotations = new Annotations { Name = "front" } },
-    };
+    public static Network Front { get; } =
+        new()
+        {
+            Id = "front-id",
+            Spec = new NetworkSpec { Annotations = new Annotations { Name = "front" } },
+        };
 
     public static NetworkSnapshot Create(int nodes)
     {
         Service web = TestObjects.Service();
         web.Endpoint = new Endpoint
         {
-            Ports = { new PortConfig { TargetPort = 80, PublishedPort = 30000 } },
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 30000 },
+            },
             VirtualIps =
             {
                 new Endpoint.Types.VirtualIP { NetworkId = Front.Id, Addr = VirtualAddress + "/24" },
@@ -39,7 +50,8 @@ internal static class NetworkedCluster
             [.. Enumerable.Range(1, nodes).Select(Node)],
             [Ingress, Front],
             [web],
-            [.. Enumerable.Range(1, nodes).Select(n => Task(web, n))]);
+            [.. Enumerable.Range(1, nodes).Select(n => Task(web, n))]
+        );
     }
 
     /// <summary>Gets the address of the task on a node.</summary>
@@ -54,19 +66,29 @@ internal static class NetworkedCluster
     /// <param name="replaced">Results that replace others with the same check.</param>
     public static NodeCheckResults Results(NetworkSnapshot state, int node, params string[] replaced)
     {
-        Dictionary<NetworkCheck, NetworkCheckResult> different =
-            replaced.Select(NetworkCheckResult.TryParse).OfType<NetworkCheckResult>().ToDictionary(static r => r.Check);
+        Dictionary<NetworkCheck, NetworkCheckResult> different = replaced
+            .Select(NetworkCheckResult.TryParse)
+            .OfType<NetworkCheckResult>()
+            .ToDictionary(static r => r.Check);
         Assert.Equal(replaced.Length, different.Count);
-        return new NodeCheckResults(state.Nodes[node - 1], "", [.. NetworkCheckPlan.CreateChecks(state, [Front])
-            .Select(c => different.GetValueOrDefault(c) ?? new NetworkCheckResult(c, Value(c.Kind), ""))]);
+        return new NodeCheckResults(
+            state.Nodes[node - 1],
+            "",
+            [
+                .. NetworkCheckPlan
+                    .CreateChecks(state, [Front])
+                    .Select(c => different.GetValueOrDefault(c) ?? new NetworkCheckResult(c, Value(c.Kind), "")),
+            ]
+        );
     }
 
-    private static string Value(NetworkCheckKind kind) => kind switch
-    {
-        NetworkCheckKind.Name => VirtualAddress,
-        NetworkCheckKind.Address => "1450",
-        _ => "",
-    };
+    private static string Value(NetworkCheckKind kind) =>
+        kind switch
+        {
+            NetworkCheckKind.Name => VirtualAddress,
+            NetworkCheckKind.Address => "1450",
+            _ => "",
+        };
 
     private static Node Node(int number)
     {

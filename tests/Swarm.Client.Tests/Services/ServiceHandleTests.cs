@@ -17,7 +17,10 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        ServiceHandle web = await manager.Client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("web").Image("nginx:alpine"), Cancellation);
+        ServiceHandle web = await manager.Client.Services.CreateAsync(
+            Specs.ServiceBuilder.Replicated("web").Image("nginx:alpine"),
+            Cancellation
+        );
         await manager.PutAsync(TestObjects.Task("a", web));
 
         Assert.Equal(manager.Writer.Committed.Get<Service>(web.Id), web.Service);
@@ -60,7 +63,8 @@ public sealed class ServiceHandleTests
                 changed.Task.Container.Image = "busybox:new";
                 changed.Task.Container.PullOptions.RegistryAuth = "current";
             },
-            Cancellation);
+            Cancellation
+        );
 
         ServiceHandle back = await services.RollBackAsync("web", revision: 1, Cancellation);
 
@@ -73,9 +77,21 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Secret secret = await manager.Client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation);
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "pw" },
+                Data = ByteString.CopyFromUtf8("x"),
+            },
+            Cancellation
+        );
         Config config = await manager.Client.Configs.CreateAsync(
-            new ConfigSpec { Annotations = new Annotations { Name = "cfg" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation);
+            new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "cfg" },
+                Data = ByteString.CopyFromUtf8("x"),
+            },
+            Cancellation
+        );
         ServiceSpec container = Specs.ServiceBuilder.Replicated("a").Image("nginx").Container(static c => c.Secret("pw").Config("cfg"));
         ServiceSpec process = Specs.ServiceBuilder.Replicated("b").Process("/bin/app").Process(static p => p.Secret("pw").Config("cfg"));
 
@@ -86,8 +102,12 @@ public sealed class ServiceHandleTests
         Assert.Equal(config.Id, Assert.Single(first.Spec.Task.Container.Configs).ConfigId);
         Assert.Equal([secret.Id, config.Id], second.Spec.Task.ResourceReferences.Select(static r => r.ResourceId));
         Assert.Equal("", Assert.Single(container.Task.Container.Secrets).SecretId);
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => manager.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")), Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            manager.Client.Services.CreateAsync(
+                Specs.ServiceBuilder.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")),
+                Cancellation
+            )
+        );
         Assert.Equal("secret nothere not found", error.Message);
     }
 
@@ -113,12 +133,12 @@ public sealed class ServiceHandleTests
         task.ServiceAnnotations = web.Spec.Annotations;
         await manager.PutAsync(task);
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => web.RemoveAsync(new ServiceWaitOptions { Timeout = TimeSpan.FromSeconds(3) }, Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            web.RemoveAsync(new ServiceWaitOptions { Timeout = TimeSpan.FromSeconds(3) }, Cancellation)
+        );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal(
-            "the service is removed, but its task web.1.a still runs after 3 s. Check whether node n1 is READY", error.Message);
+        Assert.Equal("the service is removed, but its task web.1.a still runs after 3 s. Check whether node n1 is READY", error.Message);
     }
 
     [Fact]
@@ -128,8 +148,9 @@ public sealed class ServiceHandleTests
         using var stop = new CancellationTokenSource();
         await stop.CancelAsync();
 
-        OperationCanceledException error = await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => manager.Client.Services.ListAsync(cancellationToken: stop.Token));
+        OperationCanceledException error = await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            manager.Client.Services.ListAsync(cancellationToken: stop.Token)
+        );
 
         Assert.Equal(stop.Token, error.CancellationToken);
     }

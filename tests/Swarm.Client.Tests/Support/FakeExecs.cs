@@ -21,7 +21,10 @@ internal sealed class FakeExecs : Exec.ExecBase
     public TaskCompletionSource Disconnected { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public override async Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context)
+        IAsyncStreamReader<ExecRequest> requestStream,
+        IServerStreamWriter<ExecResponse> responseStream,
+        ServerCallContext context
+    )
     {
         using CancellationTokenRegistration registration = context.CancellationToken.Register(() => Disconnected.TrySetResult());
         Assert.True(await requestStream.MoveNext(context.CancellationToken));
@@ -46,7 +49,8 @@ internal sealed class FakeExecs : Exec.ExecBase
         {
             await responseStream.WriteAsync(new ExecResponse { Output = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
             await responseStream.WriteAsync(
-                new ExecResponse { ErrorOutput = ByteString.CopyFromUtf8(string.Join(' ', Program.Command.Skip(1))) });
+                new ExecResponse { ErrorOutput = ByteString.CopyFromUtf8(string.Join(' ', Program.Command.Skip(1))) }
+            );
             await responseStream.WriteAsync(new ExecResponse { ExitCode = 3 });
         }
     }

@@ -14,7 +14,10 @@ internal sealed class LogLines(params LogMessage[] lines) : Logs.LogsBase
     public Func<System.Threading.Tasks.Task>? Meanwhile { get; set; }
 
     public override async Task SubscribeLogs(
-        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> responseStream, ServerCallContext context)
+        SubscribeLogsRequest request,
+        IServerStreamWriter<SubscribeLogsMessage> responseStream,
+        ServerCallContext context
+    )
     {
         Asked = request;
         if (Meanwhile is { } meanwhile)

@@ -20,7 +20,10 @@ internal sealed class NodeImages : Api.Ext.Images.ImagesBase
     public List<byte[]> Archives { get; } = [];
 
     public override async Task Load(
-        IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
+        IAsyncStreamReader<LoadImagesRequest> requestStream,
+        IServerStreamWriter<NodeImagesResult> responseStream,
+        ServerCallContext context
+    )
     {
         await requestStream.MoveNext(context.CancellationToken);
         ImageNodes selected = requestStream.Current.Nodes;
@@ -32,19 +35,35 @@ internal sealed class NodeImages : Api.Ext.Images.ImagesBase
 
         Archives.Add(archive.ToArray());
         string problem = Check(archive.ToArray());
-        await RespondAsync(selected, responseStream, images =>
-        {
-            images.Add(new NodeImage { Id = "sha256:0123456789abcdef", Names = { "web:latest" }, Size = archive.Length });
-            return [new NodeImage { Names = { "web:latest" } }];
-        }, problem);
+        await RespondAsync(
+            selected,
+            responseStream,
+            images =>
+            {
+                images.Add(
+                    new NodeImage
+                    {
+                        Id = "sha256:0123456789abcdef",
+                        Names = { "web:latest" },
+                        Size = archive.Length,
+                    }
+                );
+                return [new NodeImage { Names = { "web:latest" } }];
+            },
+            problem
+        );
     }
 
     public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
-        RespondAsync(request.Nodes, responseStream, images => images.Where(i => request.Name.Length == 0 || i.Names.Contains(request.Name)));
+        RespondAsync(request.Nodes, responseStream, images =>
+            images.Where(i => request.Name.Length == 0 || i.Names.Contains(request.Name))
+        );
 
     public override Task Remove(
-        RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
-        RespondAsync(request.Nodes, responseStream, images =>
+        RemoveImageRequest request,
+        IServerStreamWriter<NodeImagesResult> responseStream,
+        ServerCallContext context
+    ) => RespondAsync(request.Nodes, responseStream, images =>
         {
             NodeImage[] removed = [.. images.Where(i => i.Names.Contains(request.Name))];
             images.RemoveAll(removed.Contains);
@@ -55,14 +74,17 @@ internal sealed class NodeImages : Api.Ext.Images.ImagesBase
         ImageNodes selected,
         IServerStreamWriter<NodeImagesResult> results,
         Func<List<NodeImage>, IEnumerable<NodeImage>> execute,
-        string problem = "")
+        string problem = ""
+    )
     {
         foreach ((string id, List<NodeImage> images) in Nodes.Where(n => selected.NodeIds.Count == 0 || selected.NodeIds.Contains(n.Key)))
         {
             string error = Errors.GetValueOrDefault(id, problem);
-            await results.WriteAsync(error.Length > 0
-                ? new NodeImagesResult { NodeId = id, Error = error }
-                : new NodeImagesResult { NodeId = id, Images = { execute(images) } });
+            await results.WriteAsync(
+                error.Length > 0
+                    ? new NodeImagesResult { NodeId = id, Error = error }
+                    : new NodeImagesResult { NodeId = id, Images = { execute(images) } }
+            );
         }
     }
 }

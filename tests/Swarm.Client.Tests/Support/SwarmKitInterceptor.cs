@@ -10,7 +10,8 @@ internal sealed class SwarmKitInterceptor : Interceptor
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
-        AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         if (!context.Method.ServiceName.StartsWith("swarm.ext.", StringComparison.Ordinal))
         {
@@ -23,6 +24,7 @@ internal sealed class SwarmKitInterceptor : Interceptor
             Task.FromResult(new Metadata()),
             () => status,
             static () => [],
-            static () => { });
+            static () => { }
+        );
     }
 }

@@ -25,7 +25,12 @@ internal sealed class TestManager : IAsyncDisposable
     private readonly IRpcConnection _connection;
 
     private TestManager(
-        ControlServiceOptions? options, LogLines? logs, BackupOptions? backups, WatchOptions? watches, ServerServiceDefinition[]? others)
+        ControlServiceOptions? options,
+        LogLines? logs,
+        BackupOptions? backups,
+        WatchOptions? watches,
+        ServerServiceDefinition[]? others
+    )
     {
         var random = new SeededRandom(3);
         Issuer = new SimulatedCertificateIssuer(random);
@@ -53,7 +58,8 @@ internal sealed class TestManager : IAsyncDisposable
             ],
             source,
             mailbox,
-            new InMemoryListenOptions { IsLocal = true });
+            new InMemoryListenOptions { IsLocal = true }
+        );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker, Time);
     }
@@ -80,8 +86,12 @@ internal sealed class TestManager : IAsyncDisposable
     public Grpc.Core.CallInvoker Invoker => _connection.Invoker;
 
     public static async Task<TestManager> StartAsync(
-        ControlServiceOptions? options = null, LogLines? logs = null, BackupOptions? backups = null, WatchOptions? watches = null,
-        ServerServiceDefinition[]? others = null)
+        ControlServiceOptions? options = null,
+        LogLines? logs = null,
+        BackupOptions? backups = null,
+        WatchOptions? watches = null,
+        ServerServiceDefinition[]? others = null
+    )
     {
         var manager = new TestManager(options, logs, backups, watches, others);
         var leads = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -92,8 +102,7 @@ internal sealed class TestManager : IAsyncDisposable
         return manager;
     }
 
-    public Task WriteAsync(Action<IStoreTransaction> write) =>
-        Writer.SubmitAsync("test", write, TestContext.Current.CancellationToken);
+    public Task WriteAsync(Action<IStoreTransaction> write) => Writer.SubmitAsync("test", write, TestContext.Current.CancellationToken);
 
     public Task PutAsync<T>(T o)
         where T : class, IStoreObject => WriteAsync(tx => tx.Create(o));
@@ -104,8 +113,7 @@ internal sealed class TestManager : IAsyncDisposable
     /// </summary>
     /// <param name="condition">The condition.</param>
     /// <param name="text">The text of the condition, for the error if it stays false.</param>
-    public async Task CreateServicesUntilAsync(
-        Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
+    public async Task CreateServicesUntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
         var watch = Stopwatch.StartNew();
@@ -134,7 +142,10 @@ internal sealed class TestManager : IAsyncDisposable
         };
         int exit = await App.RunAsync(cli, arguments, interrupt);
         return new CtlResult(
-            exit, output + Encoding.UTF8.GetString(bytes.ToArray()), error + Encoding.UTF8.GetString(errorBytes.ToArray()));
+            exit,
+            output + Encoding.UTF8.GetString(bytes.ToArray()),
+            error + Encoding.UTF8.GetString(errorBytes.ToArray())
+        );
     }
 
     public async ValueTask DisposeAsync()

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
 using Swarm.Core;
+using Swarm.Security;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -32,11 +32,22 @@ public sealed class CommandTests
                 Manager: old-manager
 
             """,
-            (await manager.CtlAsync("cluster", "inspect", "default")).Succeeded().Output);
+            (await manager.CtlAsync("cluster", "inspect", "default")).Succeeded().Output
+        );
 
         CtlResult updated = await manager.CtlAsync(
-            "cluster", "update", "default", "--heartbeatperiod", "3s", "--certexpiry", "24h",
-            "--taskhistory", "7", "--rotate-join-token", "worker");
+            "cluster",
+            "update",
+            "default",
+            "--heartbeatperiod",
+            "3s",
+            "--certexpiry",
+            "24h",
+            "--taskhistory",
+            "7",
+            "--rotate-join-token",
+            "worker"
+        );
 
         Assert.Matches("^cluster\nJoin token of workers: SWMTKN-1-[^\n]+\n$", updated.Succeeded().Output);
         string inspected = (await manager.CtlAsync("cluster", "inspect", "default")).Output;
@@ -51,12 +62,14 @@ public sealed class CommandTests
     public async Task Cluster_UnlockKey_FollowsAutolockAndRotation()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(new Cluster
-        {
-            Id = "cluster",
-            Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
-            RootCa = new RootCA { CaCert = manager.RootPem },
-        });
+        await manager.PutAsync(
+            new Cluster
+            {
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
+                RootCa = new RootCA { CaCert = manager.RootPem },
+            }
+        );
 
         Assert.Equal("Managers not auto-locked\n", (await manager.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output);
         (await manager.CtlAsync("cluster", "update", "default", "--rotate-unlock-key")).FailedWith("add --autolock to lock them");
@@ -80,8 +93,12 @@ public sealed class CommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Node node = TestObjects.Node("n1", "node-1");
-        node.ManagerStatus =
-            new ManagerStatus { Leader = true, Reachability = RaftMemberStatus.Types.Reachability.Reachable, Addr = "0.0.0.0:4242" };
+        node.ManagerStatus = new ManagerStatus
+        {
+            Leader = true,
+            Reachability = RaftMemberStatus.Types.Reachability.Reachable,
+            Addr = "0.0.0.0:4242",
+        };
         await manager.PutAsync(node);
         await manager.PutAsync(TestObjects.Node("n2", "node-2"));
 
@@ -96,15 +113,18 @@ public sealed class CommandTests
             n2  node-2  ACCEPTED    READY   DRAIN         |
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("node", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("node", "ls")).Succeeded().Output
+        );
         Assert.Contains(
             "Node Labels                 : foo=bar\n",
             (await manager.CtlAsync("node", "inspect", "n2")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "  Leader                    : yes\n",
             (await manager.CtlAsync("node", "inspect", "n1")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         (await manager.CtlAsync("node", "rm", "node-2")).FailedWith("node n2 is not down and can't be removed");
         (await manager.CtlAsync("node", "rm", "--force", "node-2")).Succeeded();
         (await manager.CtlAsync("node", "promote", "node-1")).FailedWith("cannot be promoted");
@@ -116,20 +136,35 @@ public sealed class CommandTests
         await using TestManager manager = await TestManager.StartAsync();
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         await manager.PutAsync(TestObjects.Node("n2", "node-2"));
-        await manager.PutAsync(new Extension { Id = "leases", Annotations = new Annotations { Name = "swarm.ext.v1.lease" } });
+        await manager.PutAsync(
+            new Extension
+            {
+                Id = "leases",
+                Annotations = new Annotations { Name = "swarm.ext.v1.lease" },
+            }
+        );
         foreach ((string work, string holder) in new[] { ("Shop.Reports", "n1"), ("Shop.Invoices", "n1"), ("Shop.Released", "") })
         {
-            await manager.PutAsync(new Resource
-            {
-                Id = work,
-                Kind = "swarm.ext.v1.lease",
-                Annotations = new Annotations { Name = $"swarm.ext.v1.lease.{work}" },
-                Payload = Google.Protobuf.WellKnownTypes.Any.Pack(new Api.Ext.Lease { NodeId = holder }),
-            });
+            await manager.PutAsync(
+                new Resource
+                {
+                    Id = work,
+                    Kind = "swarm.ext.v1.lease",
+                    Annotations = new Annotations { Name = $"swarm.ext.v1.lease.{work}" },
+                    Payload = Google.Protobuf.WellKnownTypes.Any.Pack(new Api.Ext.Lease { NodeId = holder }),
+                }
+            );
         }
 
-        Assert.Matches("Leader-only Work +: Shop.Invoices, Shop.Reports\n", (await manager.CtlAsync("node", "inspect", "n1")).Succeeded().Output);
-        Assert.DoesNotContain("Leader-only", (await manager.CtlAsync("node", "inspect", "n2")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Matches(
+            "Leader-only Work +: Shop.Invoices, Shop.Reports\n",
+            (await manager.CtlAsync("node", "inspect", "n1")).Succeeded().Output
+        );
+        Assert.DoesNotContain(
+            "Leader-only",
+            (await manager.CtlAsync("node", "inspect", "n2")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -137,7 +172,8 @@ public sealed class CommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true"));
+            Specs.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true")
+        );
 
         Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
     }
@@ -152,7 +188,11 @@ public sealed class CommandTests
         await manager.PutAsync(node);
 
         Assert.Contains("ACTIVE        JOINING\n", (await manager.CtlAsync("node", "ls")).Succeeded().Output, StringComparison.Ordinal);
-        Assert.Contains("  Raft status               : JOINING\n", (await manager.CtlAsync("node", "inspect", "n1")).Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "  Raft status               : JOINING\n",
+            (await manager.CtlAsync("node", "inspect", "n1")).Output,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -181,16 +221,19 @@ public sealed class CommandTests
     public async Task Network_LsInspect()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(new Network
-        {
-            Id = "net1",
-            Spec = new NetworkSpec { Annotations = new Annotations { Name = "net1" } },
-            DriverState = new Driver { Name = "overlay", Options = { ["vxlanid"] = "4097" } },
-        });
+        await manager.PutAsync(
+            new Network
+            {
+                Id = "net1",
+                Spec = new NetworkSpec { Annotations = new Annotations { Name = "net1" } },
+                DriverState = new Driver { Name = "overlay", Options = { ["vxlanid"] = "4097" } },
+            }
+        );
 
         Assert.Equal(
             "ID    Name  Driver   Attachable\n--    ----  ------   ----------\nnet1  net1  overlay  no\n",
-            (await manager.CtlAsync("network", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("network", "ls")).Succeeded().Output
+        );
         Assert.Equal(
             """
             ID                   : net1
@@ -205,7 +248,8 @@ public sealed class CommandTests
                 vxlanid = 4097
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("network", "inspect", "net1")).Succeeded().Output);
+            (await manager.CtlAsync("network", "inspect", "net1")).Succeeded().Output
+        );
     }
 
     [Theory]
@@ -258,10 +302,17 @@ public sealed class CommandTests
         Assert.StartsWith("swarmctl Swarm.Client ", (await manager.CtlAsync("version")).Succeeded().Output, StringComparison.Ordinal);
     }
 
-    internal static Task PutClusterAsync(TestManager manager) => manager.PutAsync(new Cluster
-    {
-        Id = "cluster",
-        Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
-        RootCa = new RootCA { CaCert = manager.RootPem, JoinTokens = new JoinTokens { Worker = "old-worker", Manager = "old-manager" } },
-    });
+    internal static Task PutClusterAsync(TestManager manager) =>
+        manager.PutAsync(
+            new Cluster
+            {
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
+                RootCa = new RootCA
+                {
+                    CaCert = manager.RootPem,
+                    JoinTokens = new JoinTokens { Worker = "old-worker", Manager = "old-manager" },
+                },
+            }
+        );
 }

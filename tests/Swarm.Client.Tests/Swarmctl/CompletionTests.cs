@@ -45,7 +45,9 @@ public sealed class CompletionTests
         await using TestManager manager = await TestManager.StartAsync();
 
         Assert.Equal(
-            "scale\tChange the number of replicas of services\n", (await manager.CtlAsync("__complete", "--", "service", "sc")).Output);
+            "scale\tChange the number of replicas of services\n",
+            (await manager.CtlAsync("__complete", "--", "service", "sc")).Output
+        );
         Assert.DoesNotContain("__complete", (await manager.CtlAsync("--help")).Output, StringComparison.Ordinal);
     }
 
@@ -67,6 +69,7 @@ public sealed class CompletionTests
 
         Assert.Equal(
             (await manager.CtlAsync("service", "scale", "--help")).Succeeded().Output,
-            (await manager.CtlAsync("help", "service", "scale")).Succeeded().Output);
+            (await manager.CtlAsync("help", "service", "scale")).Succeeded().Output
+        );
     }
 }

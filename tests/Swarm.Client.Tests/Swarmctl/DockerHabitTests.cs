@@ -54,7 +54,11 @@ public sealed class DockerHabitTests : IDisposable
 
             Assert.Equal("one\n", (await manager.CtlAsync(kind, "ls", "--filter", "label=tier=front", "--format", "{{.Name}}")).Output);
             Assert.Equal("one\ntwo\n", (await manager.CtlAsync(kind, "inspect", "one", "two", "-f", "{{.Spec.Name}}")).Succeeded().Output);
-            Assert.Contains("\n\nID ", (await manager.CtlAsync(kind, "inspect", "--pretty", "one", "two")).Succeeded().Output, StringComparison.Ordinal);
+            Assert.Contains(
+                "\n\nID ",
+                (await manager.CtlAsync(kind, "inspect", "--pretty", "one", "two")).Succeeded().Output,
+                StringComparison.Ordinal
+            );
         }
 
         Assert.Equal("the-data", manager.Writer.Committed.GetByName<Config>("one")!.Spec.Data.ToStringUtf8());
@@ -102,7 +106,9 @@ public sealed class DockerHabitTests : IDisposable
         (await manager.CtlAsync("node", "drain", "node-1", "node-2")).Succeeded();
 
         Assert.Equal(
-            "node-1 DRAIN\nnode-2 DRAIN\n", (await manager.CtlAsync("node", "ls", "--format", "{{.Hostname}} {{.Availability}}")).Output);
+            "node-1 DRAIN\nnode-2 DRAIN\n",
+            (await manager.CtlAsync("node", "ls", "--format", "{{.Hostname}} {{.Availability}}")).Output
+        );
     }
 
     [Fact]
@@ -144,7 +150,8 @@ public sealed class DockerHabitTests : IDisposable
         Assert.Equal("task-api\ntask-web\n", (await manager.CtlAsync("service", "ps", "web", "api", "-q")).Succeeded().Output);
         Assert.Equal(
             new CtlResult(1, "task-api\ntask-web\n", "Error: service none not found\n"),
-            await manager.CtlAsync("service", "ps", "web", "none", "api", "-q"));
+            await manager.CtlAsync("service", "ps", "web", "none", "api", "-q")
+        );
         (await manager.CtlAsync("service", "ps", "none")).FailedWith("service none not found");
     }
 
@@ -154,10 +161,14 @@ public sealed class DockerHabitTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         foreach ((string name, string driver) in new[] { ("back", "overlay"), ("host", "host") })
         {
-            await manager.PutAsync(new Network
-            {
-                Id = name, Spec = new NetworkSpec { Annotations = new Annotations { Name = name } }, DriverState = new Driver { Name = driver },
-            });
+            await manager.PutAsync(
+                new Network
+                {
+                    Id = name,
+                    Spec = new NetworkSpec { Annotations = new Annotations { Name = name } },
+                    DriverState = new Driver { Name = driver },
+                }
+            );
         }
 
         Assert.Equal("back\n", (await manager.CtlAsync("network", "ls", "--no-trunc", "-f", "driver=overlay", "-q")).Succeeded().Output);
@@ -183,14 +194,28 @@ public sealed class DockerHabitTests : IDisposable
 
         Environment.SetEnvironmentVariable("SWARMCTL_TEST_TIER", "front");
 
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--env-file", file, "-e", "SIZE=2", "-e", "SWARMCTL_TEST_TIER", "nginx")).Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--env-file",
+                file,
+                "-e",
+                "SIZE=2",
+                "-e",
+                "SWARMCTL_TEST_TIER",
+                "nginx"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
 
         Assert.Equal(
-            [
-                "SIZE=2", "SWARMCTL_TEST_TIER=front", "MODE=new", "COLOUR=\"red\"", "PATH=" + Environment.GetEnvironmentVariable("PATH"),
-            ],
-            manager.Writer.Committed.Get<Service>(id)!.Spec.Task.Container.Env);
+            ["SIZE=2", "SWARMCTL_TEST_TIER=front", "MODE=new", "COLOUR=\"red\"", "PATH=" + Environment.GetEnvironmentVariable("PATH")],
+            manager.Writer.Committed.Get<Service>(id)!.Spec.Task.Container.Env
+        );
         (await manager.CtlAsync("service", "create", "--name", "api", "--env-file", file + "x", "nginx")).FailedWith("--env-file");
     }
 
@@ -198,23 +223,58 @@ public sealed class DockerHabitTests : IDisposable
     public async Task Update_EntrypointLimitsAndResources_ChangeSingleValues()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--entrypoint", "sh -c", "--ulimit", "nofile=10", "--ulimit", "nproc=5",
-            "--generic-resource", "gpu=1,ssd=2", "nginx", "echo hello")).Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--entrypoint",
+                "sh -c",
+                "--ulimit",
+                "nofile=10",
+                "--ulimit",
+                "nproc=5",
+                "--generic-resource",
+                "gpu=1,ssd=2",
+                "nginx",
+                "echo hello"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
         ContainerSpec created = manager.Writer.Committed.Get<Service>(id)!.Spec.Task.Container;
         Assert.Equal(["sh", "-c"], created.Command);
         Assert.Equal(["echo hello"], created.Args);
 
-        (await manager.CtlAsync(
-            "service", "update", "web", "--entrypoint", "bash -e -c", "--ulimit-add", "nofile=20", "--ulimit-rm", "nproc", "--isolation", "hyperv",
-            "--generic-resource-add", "fpga=3", "--generic-resource-rm", "ssd")).Succeeded();
+        (
+            await manager.CtlAsync(
+                "service",
+                "update",
+                "web",
+                "--entrypoint",
+                "bash -e -c",
+                "--ulimit-add",
+                "nofile=20",
+                "--ulimit-rm",
+                "nproc",
+                "--isolation",
+                "hyperv",
+                "--generic-resource-add",
+                "fpga=3",
+                "--generic-resource-rm",
+                "ssd"
+            )
+        ).Succeeded();
 
         TaskSpec task = manager.Writer.Committed.Get<Service>(id)!.Spec.Task;
         Assert.Equal(["bash", "-e", "-c"], task.Container.Command);
         Assert.Equal(("nofile", 20L), (Assert.Single(task.Container.Ulimits).Name, task.Container.Ulimits[0].Soft));
         Assert.Equal(ContainerSpec.Types.Isolation.Hyperv, task.Container.Isolation);
         Assert.Equal(["gpu", "fpga"], task.Resources.Reservations.Generic.Select(static g => g.DiscreteResourceSpec.Kind));
-        (await manager.CtlAsync("service", "update", "web", "--entrypoint", "sh", "--command", "sh")).FailedWith("use --command or --entrypoint");
+        (await manager.CtlAsync("service", "update", "web", "--entrypoint", "sh", "--command", "sh")).FailedWith(
+            "use --command or --entrypoint"
+        );
     }
 
     [Fact]
@@ -224,9 +284,24 @@ public sealed class DockerHabitTests : IDisposable
         manager.Input = "data";
         (await manager.CtlAsync("secret", "create", "password", "-")).Succeeded();
         (await manager.CtlAsync("config", "create", "settings", "-")).Succeeded();
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--runtime", "process", "--command", "/bin/web", "--secret", "password", "--config", "settings"))
-            .Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/web",
+                "--secret",
+                "password",
+                "--config",
+                "settings"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
 
         (await manager.CtlAsync("service", "update", "web", "--secret-rm", "password")).Succeeded();
 

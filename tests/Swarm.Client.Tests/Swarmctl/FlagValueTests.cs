@@ -16,9 +16,32 @@ public sealed class FlagValueTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         const string Value = "OPT=-Da=1,b=\"x\"";
 
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--image", "nginx", "--env", Value, "--env", "NEXT=3", "--label", Value,
-            "--log-driver", "json-file", "--log-opt", Value, "--args", Value, "--command", Value)).Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--image",
+                "nginx",
+                "--env",
+                Value,
+                "--env",
+                "NEXT=3",
+                "--label",
+                Value,
+                "--log-driver",
+                "json-file",
+                "--log-opt",
+                Value,
+                "--args",
+                Value,
+                "--command",
+                Value
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
         (await manager.CtlAsync("cluster", "update", "default", "--log-driver", "json-file", "--log-opt", Value)).Succeeded();
         (await manager.CtlAsync("node", "update", "node-1", "--label", Value)).Succeeded();
 
@@ -54,13 +77,41 @@ public sealed class FlagValueTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("x") },
-            TestContext.Current.CancellationToken);
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--image", "nginx", "--update-monitor", "30s", "--update-max-failure-ratio", "0.25",
-            "--rollback-order", "start-first", "--placement-pref", "spread=node.labels.zone", "--restart-delay", "1s",
-            "--health-cmd", "curl localhost", "--health-interval", "10s",
-            "--secret", "source=pw,target=db,uid=1000,mode=0440")).Succeeded().Output.Trim();
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "pw" },
+                Data = ByteString.CopyFromUtf8("x"),
+            },
+            TestContext.Current.CancellationToken
+        );
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--image",
+                "nginx",
+                "--update-monitor",
+                "30s",
+                "--update-max-failure-ratio",
+                "0.25",
+                "--rollback-order",
+                "start-first",
+                "--placement-pref",
+                "spread=node.labels.zone",
+                "--restart-delay",
+                "1s",
+                "--health-cmd",
+                "curl localhost",
+                "--health-interval",
+                "10s",
+                "--secret",
+                "source=pw,target=db,uid=1000,mode=0440"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
 
         Assert.Equal(
             $"""
@@ -94,6 +145,7 @@ public sealed class FlagValueTests
               Delay                   : 1s
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output);
+            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output
+        );
     }
 }

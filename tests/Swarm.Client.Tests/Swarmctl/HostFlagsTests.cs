@@ -53,7 +53,14 @@ public sealed class HostFlagsTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         var spec = new SecretSpec { Annotations = new Annotations { Name = "https:a.example" } };
-        await manager.PutAsync(new Secret { Id = "certificate", Spec = spec, Internal = true });
+        await manager.PutAsync(
+            new Secret
+            {
+                Id = "certificate",
+                Spec = spec,
+                Internal = true,
+            }
+        );
         manager.Input = "new";
 
         CtlResult result = await manager.CtlAsync("secret", "update", "https:a.example");

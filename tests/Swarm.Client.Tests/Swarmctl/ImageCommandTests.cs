@@ -38,7 +38,9 @@ public sealed class ImageCommandTests : IAsyncLifetime
         Assert.Equal("Loaded web:latest on 3 nodes.\n", (await Manager.CtlAsync("image", "load", path)).Succeeded().Output);
         Assert.Equal(await File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken), Assert.Single(Manager.Images.Archives));
         Assert.Equal(
-            "Loaded web:latest on 1 node.\n", (await Manager.CtlAsync("image", "load", path, "--node", "node-2")).Succeeded().Output);
+            "Loaded web:latest on 1 node.\n",
+            (await Manager.CtlAsync("image", "load", path, "--node", "node-2")).Succeeded().Output
+        );
     }
 
     [Fact]
@@ -59,7 +61,8 @@ public sealed class ImageCommandTests : IAsyncLifetime
                 ["program/layer.tar", "config.json", "manifest.json"],
                 ["system/layer.tar", "runtime/layer.tar", "program/layer.tar", "config.json", "manifest.json"],
             ],
-            Manager.Images.Archives.Select(TestArchive.ReadFiles));
+            Manager.Images.Archives.Select(TestArchive.ReadFiles)
+        );
         Assert.All(Manager.Images.Nodes.Values, static images => Assert.Equal(2, images.Count));
     }
 
@@ -73,7 +76,9 @@ public sealed class ImageCommandTests : IAsyncLifetime
 
         (await Manager.CtlAsync("image", "load", path, "--node", "node-1")).Succeeded();
         Assert.Equal(
-            ["empty/layer.tar", "second/layer.tar", "config.json", "manifest.json"], TestArchive.ReadFiles(Assert.Single(Manager.Images.Archives)));
+            ["empty/layer.tar", "second/layer.tar", "config.json", "manifest.json"],
+            TestArchive.ReadFiles(Assert.Single(Manager.Images.Archives))
+        );
     }
 
     [Fact]
@@ -110,8 +115,9 @@ public sealed class ImageCommandTests : IAsyncLifetime
         Assert.Equal((1, "Loaded web:latest on 2 nodes.\n"), (result.Exit, result.Output));
         Assert.Equal(
             "node-2: no space left on device\n"
-            + "Error: 1 node failed, see above. Solve the problem, then repeat the command with --node node-2\n",
-            result.Error);
+                + "Error: 1 node failed, see above. Solve the problem, then repeat the command with --node node-2\n",
+            result.Error
+        );
     }
 
     [Fact]
@@ -128,9 +134,36 @@ public sealed class ImageCommandTests : IAsyncLifetime
     [Fact]
     public async Task List_DifferentImagesWithOneName_HaveTheirOwnRows()
     {
-        Manager.Images.Nodes["n1"].Add(new NodeImage { Id = "sha256:aaaaaaaaaaaabbbb", Names = { "web:1" }, Size = 2048 });
-        Manager.Images.Nodes["n2"].Add(new NodeImage { Id = "sha256:aaaaaaaaaaaabbbb", Names = { "web:1" }, Size = 2048 });
-        Manager.Images.Nodes["n3"].Add(new NodeImage { Id = "sha256:ccccccccccccdddd", Names = { "web:1" }, Size = 1024 });
+        Manager
+            .Images.Nodes["n1"]
+            .Add(
+                new NodeImage
+                {
+                    Id = "sha256:aaaaaaaaaaaabbbb",
+                    Names = { "web:1" },
+                    Size = 2048,
+                }
+            );
+        Manager
+            .Images.Nodes["n2"]
+            .Add(
+                new NodeImage
+                {
+                    Id = "sha256:aaaaaaaaaaaabbbb",
+                    Names = { "web:1" },
+                    Size = 2048,
+                }
+            );
+        Manager
+            .Images.Nodes["n3"]
+            .Add(
+                new NodeImage
+                {
+                    Id = "sha256:ccccccccccccdddd",
+                    Names = { "web:1" },
+                    Size = 1024,
+                }
+            );
 
         Assert.Equal(
             """
@@ -140,7 +173,8 @@ public sealed class ImageCommandTests : IAsyncLifetime
             web:1  cccccccccccc           1.0 KiB  1/3
 
             """,
-            (await Manager.CtlAsync("image", "ls")).Succeeded().Output);
+            (await Manager.CtlAsync("image", "ls")).Succeeded().Output
+        );
         Assert.Equal("sha256:ccccccccccccdddd\n", (await Manager.CtlAsync("image", "ls", "-q", "--node", "node-3")).Succeeded().Output);
         Assert.Contains("\"nodeId\": \"n3\"", (await Manager.CtlAsync("image", "ls", "--format", "json")).Output, StringComparison.Ordinal);
     }

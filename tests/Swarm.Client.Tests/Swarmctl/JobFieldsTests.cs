@@ -27,10 +27,17 @@ public sealed class JobFieldsTests : IDisposable
         await Assert.ThrowsAsync<SwarmException>(() => client.Jobs.RunAsync("import", "", cancel).WaitAsync(TestLimits.Hang, cancel));
         using var output = new StringWriter { NewLine = "\n" };
 
-        await App.RunAsync(new Cli(output, output, TimeProvider.System, _ => client, live: false), ["service", "inspect", "import"], cancel);
+        await App.RunAsync(
+            new Cli(output, output, TimeProvider.System, _ => client, live: false),
+            ["service", "inspect", "import"],
+            cancel
+        );
         await host.StopAsync(cancel);
 
-        Assert.Matches(" History +: run 1 started at .* failed after .*no file\n History +: run 0 started at .* completed after ", output.ToString());
+        Assert.Matches(
+            " History +: run 1 started at .* failed after .*no file\n History +: run 0 started at .* completed after ",
+            output.ToString()
+        );
     }
 
     private sealed class Import(JobContext job) : BackgroundService

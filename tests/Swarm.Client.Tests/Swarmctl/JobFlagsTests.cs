@@ -14,13 +14,15 @@ public sealed class JobFlagsTests
     {
         ServiceSpec job = Create(
             "--name import --image nginx --mode replicated-job --replicas 5 --max-concurrent 2 --cron @daily --cron-time-zone Europe/Vienna "
-            + "--cron-overlap wait --cron-deadline 1h --job-history 3 --start-after database,cache --restart-max-delay 5m");
+                + "--cron-overlap wait --cron-deadline 1h --job-history 3 --start-after database,cache --restart-max-delay 5m"
+        );
 
         Assert.Equal(new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 }, job.ReplicatedJob);
         JobSchedule schedule = JobSchedule.Find(job)!;
         Assert.Equal(
             ("@daily", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1)),
-            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline));
+            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline)
+        );
         Assert.Equal(3, JobRuns.GetHistory(job.Annotations));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(job.Annotations));
@@ -44,8 +46,8 @@ public sealed class JobFlagsTests
     [InlineData("--mode global-job --cron-overlap wait", "the job has no schedule: add --cron")]
     [InlineData("--mode global-job --job-history 0", "--job-history must be from 1 to 1000")]
     [InlineData("--restart-max-delay 10ms", "--restart-max-delay must be 0s, or from 1s to 24h")]
-    public void Create_JobFlagsThatDoNotFit_Fails(string flags, string message) => Assert.Equal(
-        message, Assert.Throws<SwarmException>(() => Create("--name web --image nginx " + flags)).Message);
+    public void Create_JobFlagsThatDoNotFit_Fails(string flags, string message) =>
+        Assert.Equal(message, Assert.Throws<SwarmException>(() => Create("--name web --image nginx " + flags)).Message);
 
     private static ServiceSpec Create(string flags)
     {

@@ -13,9 +13,26 @@ public sealed class NetworkCommandTests
         await using TestManager manager = await TestManager.StartAsync();
 
         CtlResult created = await manager.CtlAsync(
-            "network", "create", "back", "--subnet", "10.5.0.0/24", "--subnet", "fd00:5::/64", "--gateway", "10.5.0.254",
-            "--ip-range", "10.5.0.128/25", "--aux-address", "router=10.5.0.2", "--opt", "encrypted", "--attachable", "--internal",
-            "--label", "tier=data");
+            "network",
+            "create",
+            "back",
+            "--subnet",
+            "10.5.0.0/24",
+            "--subnet",
+            "fd00:5::/64",
+            "--gateway",
+            "10.5.0.254",
+            "--ip-range",
+            "10.5.0.128/25",
+            "--aux-address",
+            "router=10.5.0.2",
+            "--opt",
+            "encrypted",
+            "--attachable",
+            "--internal",
+            "--label",
+            "tier=data"
+        );
 
         Network network = Assert.Single(manager.Writer.Committed.All<Network>());
         Assert.Equal(network.Id + "\n", created.Succeeded().Output);
@@ -43,7 +60,8 @@ public sealed class NetworkCommandTests
                     },
                 },
             },
-            network.Spec);
+            network.Spec
+        );
     }
 
     [Fact]
@@ -65,8 +83,12 @@ public sealed class NetworkCommandTests
         (await manager.CtlAsync("network", "create", "back", "--ipam-opt", "a=b,c", "--ipam-opt", "d=e")).Succeeded();
 
         Assert.Equal(
-            new IPAMOptions { Driver = new Driver { Name = "default", Options = { ["a"] = "b,c", ["d"] = "e" } } },
-            Assert.Single(manager.Writer.Committed.All<Network>()).Spec.Ipam);
+            new IPAMOptions
+            {
+                Driver = new Driver { Name = "default", Options = { ["a"] = "b,c", ["d"] = "e" } },
+            },
+            Assert.Single(manager.Writer.Committed.All<Network>()).Spec.Ipam
+        );
     }
 
     [Theory]
@@ -91,8 +113,7 @@ public sealed class NetworkCommandTests
 
         NetworkSpec spec = Assert.Single(manager.Writer.Committed.All<Network>()).Spec;
         Assert.False(spec.Ipv6Enabled); // The allocator would add an IPv4 subnet.
-        Assert.Equal(
-            new IPAMConfig { Family = IPAMConfig.Types.AddressFamily.Ipv6, Subnet = subnet }, Assert.Single(spec.Ipam.Configs));
+        Assert.Equal(new IPAMConfig { Family = IPAMConfig.Types.AddressFamily.Ipv6, Subnet = subnet }, Assert.Single(spec.Ipam.Configs));
     }
 
     [Theory]
@@ -102,8 +123,7 @@ public sealed class NetworkCommandTests
     [InlineData("127.0.0.0/24 contains loopback", "a", "--subnet", "127.0.0.0/24")]
     [InlineData("invalid value \"router\" for --gateway: use an IP address", "a", "--gateway", "router")]
     [InlineData("no --subnet contains 10.5.0.1: each --gateway needs a --subnet", "a", "--gateway", "10.5.0.1")]
-    [InlineData(
-        "subnet 10.5.0.0/24 has two gateways", "a", "--subnet", "10.5.0.0/24", "--gateway", "10.5.0.1", "--gateway", "10.5.0.2")]
+    [InlineData("subnet 10.5.0.0/24 has two gateways", "a", "--subnet", "10.5.0.0/24", "--gateway", "10.5.0.1", "--gateway", "10.5.0.2")]
     [InlineData("use NAME=ADDRESS", "a", "--subnet", "10.5.0.0/24", "--aux-address", "10.5.0.1")]
     [InlineData("--ipv4=false excludes the IPv4 subnet 10.5.0.0/24", "a", "--ipv4=false", "--subnet", "10.5.0.0/24")]
     [InlineData("remove --attachable or --ipv4=false", "a", "--ipv4=false", "--attachable")]
@@ -132,11 +152,20 @@ public sealed class NetworkCommandTests
         // The gateway, the service, the node, the task and the container have one address each.
         Assert.Equal(
             [
-                "Subnet: 10.5.0.0/24", "Gateway: 10.5.0.1", "Used: 5 of 254 addresses",
-                "VXLAN ID: 4097", "Services: web", "Tasks: 1", "Containers: 13f106a1b2c3 on node-1",
+                "Subnet: 10.5.0.0/24",
+                "Gateway: 10.5.0.1",
+                "Used: 5 of 254 addresses",
+                "VXLAN ID: 4097",
+                "Services: web",
+                "Tasks: 1",
+                "Containers: 13f106a1b2c3 on node-1",
             ],
-            output.Split('\n').Select(static l => string.Join(':', l.Split(':', 2).Select(static p => p.TrimEnd())).TrimStart())
-                .SkipWhile(static l => !l.StartsWith("Subnet", StringComparison.Ordinal)).Where(static l => l.Length > 0));
+            output
+                .Split('\n')
+                .Select(static l => string.Join(':', l.Split(':', 2).Select(static p => p.TrimEnd())).TrimStart())
+                .SkipWhile(static l => !l.StartsWith("Subnet", StringComparison.Ordinal))
+                .Where(static l => l.Length > 0)
+        );
         Assert.Contains($": {network.Id}\n", output, StringComparison.Ordinal);
     }
 
@@ -201,8 +230,18 @@ public sealed class NetworkCommandTests
         var network = new Network
         {
             Id = "net1",
-            Spec = new NetworkSpec { Annotations = new Annotations { Name = "back" }, Attachable = true },
-            Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "10.5.0.1" } } },
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "back" },
+                Attachable = true,
+            },
+            Ipam = new IPAMOptions
+            {
+                Configs =
+                {
+                    new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "10.5.0.1" },
+                },
+            },
             DriverState = new Driver { Name = "overlay", Options = { ["com.docker.network.driver.overlay.vxlanid_list"] = "4097" } },
         };
         await manager.PutAsync(network);
@@ -213,24 +252,30 @@ public sealed class NetworkCommandTests
         service.Spec.Task.Networks.Add(new NetworkAttachmentConfig { Target = network.Id });
         service.Endpoint = new Endpoint
         {
-            VirtualIps = { new Endpoint.Types.VirtualIP { NetworkId = network.Id, Addr = "10.5.0.2/24" } },
+            VirtualIps =
+            {
+                new Endpoint.Types.VirtualIP { NetworkId = network.Id, Addr = "10.5.0.2/24" },
+            },
         };
         await manager.PutAsync(service);
         ClusterTask task = TestObjects.Task("t1", service);
         task.Networks.Add(Attach(network, "10.5.0.3/24"));
         await manager.PutAsync(task);
-        await manager.PutAsync(new ClusterTask
-        {
-            Id = "t2",
-            NodeId = "n1",
-            Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
-            DesiredState = TaskState.Running,
-            Status = new ClusterTaskStatus
+        await manager.PutAsync(
+            new ClusterTask
             {
-                State = TaskState.Running, Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" },
-            },
-            Networks = { Attach(network, "10.5.0.5/24") },
-        });
+                Id = "t2",
+                NodeId = "n1",
+                Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
+                DesiredState = TaskState.Running,
+                Status = new ClusterTaskStatus
+                {
+                    State = TaskState.Running,
+                    Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" },
+                },
+                Networks = { Attach(network, "10.5.0.5/24") },
+            }
+        );
         return network;
     }
 

@@ -24,7 +24,8 @@ public sealed class NodeProblemTests
             n2  node-2  ACCEPTED    READY   ACTIVE                        |
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("node", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("node", "ls")).Succeeded().Output
+        );
     }
 
     // The machine has left the cluster or lost its disk, and joined again.
@@ -44,6 +45,10 @@ public sealed class NodeProblemTests
 
         string[] lines = (await manager.CtlAsync("node", "ls")).Succeeded().Output.Split('\n');
         Assert.Contains(advice, Assert.Single(lines, static l => l.StartsWith("old ", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.DoesNotContain("swarmctl", Assert.Single(lines, static l => l.StartsWith("new ", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "swarmctl",
+            Assert.Single(lines, static l => l.StartsWith("new ", StringComparison.Ordinal)),
+            StringComparison.Ordinal
+        );
     }
 }

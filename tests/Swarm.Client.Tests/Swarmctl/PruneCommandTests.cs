@@ -31,10 +31,17 @@ public sealed class PruneCommandTests
     public async Task NetworkPrune_Force_RemovesOnlyUnusedNetworks()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(new Network
-        {
-            Id = "ingress", Spec = new NetworkSpec { Annotations = new Annotations { Name = "ingress" }, Ingress = true },
-        });
+        await manager.PutAsync(
+            new Network
+            {
+                Id = "ingress",
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = "ingress" },
+                    Ingress = true,
+                },
+            }
+        );
         foreach (string name in new[] { "used", "old-2", "old-1" })
         {
             (await manager.CtlAsync("network", "create", name)).Succeeded();
@@ -91,11 +98,25 @@ public sealed class PruneCommandTests
     private static IEnumerable<string> NetworksOf(TestManager manager) =>
         manager.Writer.Committed.All<Network>().Select(static n => n.Spec.Annotations.Name).Order(StringComparer.Ordinal);
 
-    private static Mount ToMount(string source) => new() { Type = Mount.Types.Type.Cluster, Source = source, Target = "/" + source };
+    private static Mount ToMount(string source) =>
+        new()
+        {
+            Type = Mount.Types.Type.Cluster,
+            Source = source,
+            Target = "/" + source,
+        };
 
     private static Task PutVolumeAsync(TestManager manager, string name, string group = "", VolumePublishStatus? status = null)
     {
-        var volume = new Volume { Id = name, Spec = new VolumeSpec { Annotations = new Annotations { Name = name }, Group = group } };
+        var volume = new Volume
+        {
+            Id = name,
+            Spec = new VolumeSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Group = group,
+            },
+        };
         if (status is not null)
         {
             volume.PublishStatus.Add(status);

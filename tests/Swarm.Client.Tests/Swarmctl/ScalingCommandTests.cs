@@ -65,7 +65,10 @@ public sealed class ScalingCommandTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         (await CtlAsync(manager, Create + "--replicas 0..5 --scale-on metric=jobs:5 --scale-window 30s")).Succeeded();
 
-        Assert.Contains("stays until the service has had no clients and only metrics of 0 for 30s.", (await CtlAsync(manager, "service why web")).Output);
+        Assert.Contains(
+            "stays until the service has had no clients and only metrics of 0 for 30s.",
+            (await CtlAsync(manager, "service why web")).Output
+        );
         await DecideAsync(manager, 1, 0);
         Assert.DoesNotContain("last task", (await CtlAsync(manager, "service why web")).Output);
     }
@@ -82,7 +85,9 @@ public sealed class ScalingCommandTests : IDisposable
         for (int i = 0; i < repetitions; i++)
         {
             // "docker stack deploy" also writes a spec that has not changed.
-            await manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), Web(manager).Spec.Clone())));
+            await manager.WriteAsync(tx =>
+                tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), Web(manager).Spec.Clone()))
+            );
         }
 
         Assert.Equal(0, (await CtlAsync(manager, "service scale web=3")).Exit);
@@ -96,7 +101,8 @@ public sealed class ScalingCommandTests : IDisposable
     [Fact]
     public async Task Deploy_AfterADecision_KeepsTheNumber()
     {
-        const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
+        const string Compose =
+            """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
         await using TestManager manager = await TestManager.StartAsync();
         string path = Path.Combine(_directory, "compose.yml");
         await File.WriteAllTextAsync(path, Compose);
@@ -116,7 +122,13 @@ public sealed class ScalingCommandTests : IDisposable
     [InlineData(false, "swarm.scale.replicas: 2..20", "5", 5, null)]
     [InlineData(true, "swarm.scale.replicas: 2..20", "5", 5, null)]
     [InlineData(true, "swarm.scale.replicas: 2..20", "6..9", 6, "6..9")]
-    public async Task Deploy_AfterAPerson_AppliesTheReplicasOnlyIfTheFileChangesThem(bool isRaw, string label, string entered, int replicas, string? range)
+    public async Task Deploy_AfterAPerson_AppliesTheReplicasOnlyIfTheFileChangesThem(
+        bool isRaw,
+        string label,
+        string entered,
+        int replicas,
+        string? range
+    )
     {
         await using TestManager manager = await TestManager.StartAsync();
         string path = Path.Combine(_directory, "compose.yml");
@@ -133,25 +145,36 @@ public sealed class ScalingCommandTests : IDisposable
         {
             // The docker command sends the spec of the file, without the labels of the managers.
             sent.Task.Container.Image = image;
-            await (isRaw ? manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), sent)))
-                : DeployAsync(image, 3, label));
+            await (
+                isRaw
+                    ? manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), sent)))
+                    : DeployAsync(image, 3, label)
+            );
             Assert.Equal((image, replicas, range), Read());
             string why = (await CtlAsync(manager, "service why st_web")).Output;
-            Assert.Equal(range is null, why.Contains("is off. Switch it on with \"swarmctl service update st_web --replicas 2..20", StringComparison.Ordinal));
+            Assert.Equal(
+                range is null,
+                why.Contains("is off. Switch it on with \"swarmctl service update st_web --replicas 2..20", StringComparison.Ordinal)
+            );
         }
 
         await DeployAsync("nginx:3", 4, "");
         Assert.Equal(("nginx:3", 4, (string?)null), Read());
         Assert.DoesNotContain(DeployedReplicas.Label, Web(manager).Spec.Annotations.Labels.Keys);
 
-        (string, int, string?) Read() => (
-            Web(manager).Spec.Task.Container.Image,
-            (int)Web(manager).Spec.Replicated.Replicas,
-            LabelValues.Find(Web(manager).Spec.Annotations, ScaledReplicas.RangeLabel));
+        (string, int, string?) Read() =>
+            (
+                Web(manager).Spec.Task.Container.Image,
+                (int)Web(manager).Spec.Replicated.Replicas,
+                LabelValues.Find(Web(manager).Spec.Annotations, ScaledReplicas.RangeLabel)
+            );
 
         async Task DeployAsync(string image, int number, string labels)
         {
-            await File.WriteAllTextAsync(path, $$"""services: { web: { image: "{{image}}", deploy: { replicas: {{number}}, labels: { {{labels}} } } } }""");
+            await File.WriteAllTextAsync(
+                path,
+                $$"""services: { web: { image: "{{image}}", deploy: { replicas: {{number}}, labels: { {{labels}} } } } }"""
+            );
             CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
             bool isOff = labels.Length > 0 && ScaledReplicas.FindRange(Web(manager).Spec) is null;
             Assert.Equal(0, result.Exit);
@@ -167,14 +190,32 @@ public sealed class ScalingCommandTests : IDisposable
         (await CtlAsync(manager, "network create --name far")).Succeeded();
 
         (await CtlAsync(manager, Create + "--replicas 0..2 --network near")).FailedWith("nothing can start the service");
-        (await CtlAsync(manager, Create + "--replicas 0..2 --network far --scale-on metric=jobs{queue=\"a:b\",host=\"/\"}:5,cpu=9%")).Succeeded();
-        Assert.Equal(["metric=jobs{queue=\"a:b\",host=\"/\"}", "cpu"], ScalingSettings.Find(Web(manager).Spec)!.Targets.Select(static t => t.Source));
+        (
+            await CtlAsync(manager, Create + "--replicas 0..2 --network far --scale-on metric=jobs{queue=\"a:b\",host=\"/\"}:5,cpu=9%")
+        ).Succeeded();
+        Assert.Equal(
+            ["metric=jobs{queue=\"a:b\",host=\"/\"}", "cpu"],
+            ScalingSettings.Find(Web(manager).Spec)!.Targets.Select(static t => t.Source)
+        );
     }
 
     private static Task<CtlResult> CtlAsync(TestManager manager, string line) => manager.CtlAsync(line.Split(' '));
 
     private static Service Web(TestManager manager) => manager.Writer.Committed.All<Service>().Single();
 
-    private static Task DecideAsync(TestManager manager, ulong from, ulong to) => manager.WriteAsync(tx => Assert.True(
-        new ScalingWrite(Web(manager), new ScalingDecision { FromReplicas = from, ToReplicas = to, Reason = "much load" }, null).Apply(tx)));
+    private static Task DecideAsync(TestManager manager, ulong from, ulong to) =>
+        manager.WriteAsync(tx =>
+            Assert.True(
+                new ScalingWrite(
+                    Web(manager),
+                    new ScalingDecision
+                    {
+                        FromReplicas = from,
+                        ToReplicas = to,
+                        Reason = "much load",
+                    },
+                    null
+                ).Apply(tx)
+            )
+        );
 }

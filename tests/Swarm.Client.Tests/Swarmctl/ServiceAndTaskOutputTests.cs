@@ -13,9 +13,24 @@ public sealed class ServiceAndTaskOutputTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--image", "busybox:local", "--command", "/bin/sleep",
-            "--args", "100000", "--label", "x=y")).Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--image",
+                "busybox:local",
+                "--command",
+                "/bin/sleep",
+                "--args",
+                "100000",
+                "--label",
+                "x=y"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
         Service service = manager.Writer.Committed.Get<Service>(id)!;
         await manager.PutAsync(TestObjects.Task("tjptcd37f9hvjodt0ilkaqnjo", service));
 
@@ -26,7 +41,8 @@ public sealed class ServiceAndTaskOutputTests
             {id}  web   busybox:local  1/1
 
             """,
-            (await manager.CtlAsync("service", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("service", "ls")).Succeeded().Output
+        );
         Assert.Equal(
             $"""
             ID                : {id}
@@ -45,7 +61,8 @@ public sealed class ServiceAndTaskOutputTests
             tjptcd37f9hvjodt0ilkaqnjo    web        1       busybox:local    RUNNING          RUNNING 30 seconds ago    node-1
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output);
+            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output
+        );
         Assert.Equal(
             """
             ID                         Service  Desired State  Last State              Node
@@ -53,7 +70,8 @@ public sealed class ServiceAndTaskOutputTests
             tjptcd37f9hvjodt0ilkaqnjo  web.1    RUNNING        RUNNING 30 seconds ago  node-1
 
             """,
-            (await manager.CtlAsync("task", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("task", "ls")).Succeeded().Output
+        );
 
         (await manager.CtlAsync("service", "update", "web", "--replicas", "3")).Succeeded();
         Assert.Equal(3UL, manager.Writer.Committed.Get<Service>(id)!.Spec.Replicated.Replicas);
@@ -68,26 +86,49 @@ public sealed class ServiceAndTaskOutputTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Secret secret = await manager.Client.Secrets.CreateAsync(
-            new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("x") },
-            TestContext.Current.CancellationToken);
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "pw" },
+                Data = ByteString.CopyFromUtf8("x"),
+            },
+            TestContext.Current.CancellationToken
+        );
 
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--runtime", "process", "--command", "/bin/web",
-            "--secret", "pw", "--replicas", "2")).Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/web",
+                "--secret",
+                "pw",
+                "--replicas",
+                "2"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
 
         Service service = manager.Writer.Committed.Get<Service>(id)!;
         Assert.Equal(
-            new ResourceReference { ResourceId =
-                secret.Id, ResourceType = ResourceType.Secret }, Assert.Single(service.Spec.Task.ResourceReferences));
+            new ResourceReference { ResourceId = secret.Id, ResourceType = ResourceType.Secret },
+            Assert.Single(service.Spec.Task.ResourceReferences)
+        );
         Assert.Contains("  web   /bin/web  0/2\n", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);
         Assert.Contains(
             "  Command        : \"/bin/web\"\n",
             (await manager.CtlAsync("service", "inspect", "web")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "\"command\": \"/bin/web\"",
             (await manager.CtlAsync("service", "inspect", "web", "--format", "json")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         (await manager.CtlAsync("service", "update", "web", "--env", "A=1")).Succeeded();
         Assert.Single(manager.Writer.Committed.Get<Service>(id)!.Spec.Task.ResourceReferences);
     }
@@ -98,8 +139,17 @@ public sealed class ServiceAndTaskOutputTests
         await using TestManager manager = await TestManager.StartAsync();
 
         CtlResult none = await manager.CtlAsync("service", "create", "--name", "web", "--image", "nginx", "--replicas", "0", "--wait");
-        CtlResult never =
-            await manager.CtlAsync("service", "create", "--name", "two", "--image", "nginx", "--wait", "--wait-timeout", "10s");
+        CtlResult never = await manager.CtlAsync(
+            "service",
+            "create",
+            "--name",
+            "two",
+            "--image",
+            "nginx",
+            "--wait",
+            "--wait-timeout",
+            "10s"
+        );
 
         Assert.EndsWith("\nweb: 0/0 running, converged\n", none.Succeeded().Output, StringComparison.Ordinal);
         Assert.EndsWith("\ntwo: 0/1 running, converging\n", never.Output, StringComparison.Ordinal);
@@ -130,7 +180,8 @@ public sealed class ServiceAndTaskOutputTests
             t3  web.1    RUNNING        PREPARING 30 seconds ago  node-1  previous task: no such image
 
             """,
-            (await manager.CtlAsync("task", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("task", "ls")).Succeeded().Output
+        );
         Assert.Contains(
             """
             Last Error        |
@@ -140,7 +191,9 @@ public sealed class ServiceAndTaskOutputTests
              Reason           : no such image
             Template          |
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output, StringComparison.Ordinal);
+            (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -160,16 +213,19 @@ public sealed class ServiceAndTaskOutputTests
             t1  web.1    RUNNING        PENDING 30 seconds ago        no suitable node (down on 2 nodes)
 
             """,
-            (await manager.CtlAsync("task", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("task", "ls")).Succeeded().Output
+        );
         Assert.Contains("exit 3", (await manager.CtlAsync("task", "ls", "--all")).Output, StringComparison.Ordinal);
         Assert.Contains(
             "no suitable node (down on 2 nodes)",
             (await manager.CtlAsync("service", "inspect", "web")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "  Error                : exit 3\n",
             (await manager.CtlAsync("task", "inspect", "t2")).Output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal("t1\n", (await manager.CtlAsync("task", "ls", "-q")).Output);
         Assert.Contains($"{service.Id}.1", (await manager.CtlAsync("-n", "task", "ls")).Output, StringComparison.Ordinal);
     }
@@ -179,7 +235,13 @@ public sealed class ServiceAndTaskOutputTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ClusterTask task = TestObjects.Task("t1", TestObjects.Service());
-        task.Status.PortStatus = new PortStatus { Ports = { new PortConfig { TargetPort = 31234, PublishedPort = 31234 } } };
+        task.Status.PortStatus = new PortStatus
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 31234, PublishedPort = 31234 },
+            },
+        };
         await manager.PutAsync(task);
 
         Assert.Contains(": 31234/tcp\n", (await manager.CtlAsync("task", "inspect", "t1")).Output, StringComparison.Ordinal);
@@ -190,8 +252,20 @@ public sealed class ServiceAndTaskOutputTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ClusterTask task = TestObjects.Task("t1", TestObjects.Service());
-        var desired = new PortConfig { Name = "web", TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
-        task.Endpoint = new Endpoint { Ports = { desired, new PortConfig { TargetPort = 81, PublishedPort = 8081 } } };
+        var desired = new PortConfig
+        {
+            Name = "web",
+            TargetPort = 80,
+            PublishMode = PortConfig.Types.PublishMode.Host,
+        };
+        task.Endpoint = new Endpoint
+        {
+            Ports =
+            {
+                desired,
+                new PortConfig { TargetPort = 81, PublishedPort = 8081 },
+            },
+        };
         await manager.PutAsync(task);
         Assert.Contains(": 80/tcp, 8081/tcp -> 81\n", (await manager.CtlAsync("task", "inspect", "t1")).Output, StringComparison.Ordinal);
 
@@ -200,6 +274,9 @@ public sealed class ServiceAndTaskOutputTests
         runs.Status.PortStatus = new PortStatus { Ports = { desired.WithPublishedPort(32768) } };
         await manager.PutAsync(runs);
         Assert.Contains(
-            ": 32768/tcp -> 80, 8081/tcp -> 81\n", (await manager.CtlAsync("task", "inspect", "t2")).Output, StringComparison.Ordinal);
+            ": 32768/tcp -> 80, 8081/tcp -> 81\n",
+            (await manager.CtlAsync("task", "inspect", "t2")).Output,
+            StringComparison.Ordinal
+        );
     }
 }

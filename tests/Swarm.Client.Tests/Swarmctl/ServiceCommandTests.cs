@@ -46,7 +46,9 @@ public sealed class ServiceCommandTests
         (await manager.CtlAsync("service", "create", "--name", "agent", "--image", "busybox", "--mode", "global")).Succeeded();
 
         Assert.Equal(
-            "web scaled to 4\napi scaled to 0\n", (await manager.CtlAsync("service", "scale", "web=4", "api=0")).Succeeded().Output);
+            "web scaled to 4\napi scaled to 0\n",
+            (await manager.CtlAsync("service", "scale", "web=4", "api=0")).Succeeded().Output
+        );
         Assert.Equal((4UL, 0UL), (ReplicasOf(manager, web), ReplicasOf(manager, api)));
 
         (await manager.CtlAsync("service", "scale", "web=9", "agent=2")).FailedWith("service agent is global");
@@ -105,7 +107,8 @@ public sealed class ServiceCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         string web = await CreateAsync(manager, "web");
-        Service paused = manager.Writer.Committed.Get<Service>(web)!
+        Service paused = manager
+            .Writer.Committed.Get<Service>(web)!
             .WithUpdateStatus(new UpdateStatus { State = UpdateStatus.Types.UpdateState.Paused });
         await manager.WriteAsync(tx => tx.Update(paused));
 
@@ -119,9 +122,26 @@ public sealed class ServiceCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        string id = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "-e", "A=1", "--init", "--limit-cpu", "0.5", "nginx:1", "sh", "-c", "echo a=b", "--name"))
-            .Succeeded().Output.Trim();
+        string id = (
+            await manager.CtlAsync(
+                "service",
+                "create",
+                "--name",
+                "web",
+                "-e",
+                "A=1",
+                "--init",
+                "--limit-cpu",
+                "0.5",
+                "nginx:1",
+                "sh",
+                "-c",
+                "echo a=b",
+                "--name"
+            )
+        )
+            .Succeeded()
+            .Output.Trim();
 
         ServiceSpec spec = manager.Writer.Committed.Get<Service>(id)!.Spec;
         Assert.Equal(("web", "nginx:1"), (spec.Annotations.Name, spec.Task.Container.Image));
@@ -139,8 +159,9 @@ public sealed class ServiceCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        string output = (await manager.CtlAsync(
-            "service", "create", "--name", "web", "--image", "busybox", "--replicas", "0", flag)).Succeeded().Output;
+        string output = (await manager.CtlAsync("service", "create", "--name", "web", "--image", "busybox", "--replicas", "0", flag))
+            .Succeeded()
+            .Output;
 
         Assert.Equal(waits, output.EndsWith("\nweb: 0/0 running, converged\n", StringComparison.Ordinal));
     }
@@ -150,7 +171,13 @@ public sealed class ServiceCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Service service = TestObjects.Service(replicas: 1);
-        service.Endpoint = new Endpoint { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080 } } };
+        service.Endpoint = new Endpoint
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 8080 },
+            },
+        };
         await manager.PutAsync(service);
         Node node = TestObjects.Node("n1", "node-1");
         node.Description.Engine = new EngineDescription
@@ -171,8 +198,9 @@ public sealed class ServiceCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        (await manager.CtlAsync("service", "create", "--name", "web", "--image", "busybox", "--wait", "--detach"))
-            .FailedWith("use --wait or --detach, not both");
+        (await manager.CtlAsync("service", "create", "--name", "web", "--image", "busybox", "--wait", "--detach")).FailedWith(
+            "use --wait or --detach, not both"
+        );
 
         Assert.Equal(0, manager.Writer.Committed.Count<Service>());
     }
@@ -185,7 +213,9 @@ public sealed class ServiceCommandTests
         await CreateAsync(manager, "api");
 
         Assert.Equal(
-            "web\napi\n", (await manager.CtlAsync("service", "inspect", "web", "api", "--format", "{{.Name}}")).Succeeded().Output);
+            "web\napi\n",
+            (await manager.CtlAsync("service", "inspect", "web", "api", "--format", "{{.Name}}")).Succeeded().Output
+        );
         Assert.Equal("web\napi\n", (await manager.CtlAsync("service", "rm", "web", "api")).Succeeded().Output);
         Assert.Equal(0, manager.Writer.Committed.Count<Service>());
     }
@@ -213,7 +243,13 @@ public sealed class ServiceCommandTests
         await using TestManager manager = await TestManager.StartAsync();
         Service web = TestObjects.Service(replicas: 3);
         web.Spec.Annotations.Name = "web-10";
-        web.Endpoint = new Endpoint { Ports = { new PortConfig { PublishedPort = 8080, TargetPort = 80 } } };
+        web.Endpoint = new Endpoint
+        {
+            Ports =
+            {
+                new PortConfig { PublishedPort = 8080, TargetPort = 80 },
+            },
+        };
         Service agent = TestObjects.Service();
         (agent.Id, agent.Spec.Annotations.Name, agent.Spec.Global) = ("s2", "web-9", new GlobalService());
         await manager.PutAsync(web);
@@ -230,9 +266,13 @@ public sealed class ServiceCommandTests
             s1  web-10  busybox:local  1/3       replicated  8080/tcp -> 80
 
             """.Replace("|", "", StringComparison.Ordinal),
-            (await manager.CtlAsync("service", "ls")).Succeeded().Output);
+            (await manager.CtlAsync("service", "ls")).Succeeded().Output
+        );
         Assert.Contains(
-            "Replicas          : 1/2\n", (await manager.CtlAsync("service", "inspect", "web-9")).Succeeded().Output, StringComparison.Ordinal);
+            "Replicas          : 1/2\n",
+            (await manager.CtlAsync("service", "inspect", "web-9")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
         Assert.Equal("t2\nt3\nt1\n", (await manager.CtlAsync("task", "ls", "-q")).Succeeded().Output);
     }
 
@@ -244,10 +284,34 @@ public sealed class ServiceCommandTests
         {
             var annotations = new Annotations { Name = name };
             await manager.PutAsync(TestObjects.Node(id, name));
-            await manager.PutAsync(new Network { Id = id, Spec = new NetworkSpec { Annotations = annotations } });
-            await manager.PutAsync(new Secret { Id = id, Spec = new SecretSpec { Annotations = annotations } });
-            await manager.PutAsync(new Config { Id = id, Spec = new ConfigSpec { Annotations = annotations } });
-            await manager.PutAsync(new Volume { Id = id, Spec = new VolumeSpec { Annotations = annotations } });
+            await manager.PutAsync(
+                new Network
+                {
+                    Id = id,
+                    Spec = new NetworkSpec { Annotations = annotations },
+                }
+            );
+            await manager.PutAsync(
+                new Secret
+                {
+                    Id = id,
+                    Spec = new SecretSpec { Annotations = annotations },
+                }
+            );
+            await manager.PutAsync(
+                new Config
+                {
+                    Id = id,
+                    Spec = new ConfigSpec { Annotations = annotations },
+                }
+            );
+            await manager.PutAsync(
+                new Volume
+                {
+                    Id = id,
+                    Spec = new VolumeSpec { Annotations = annotations },
+                }
+            );
         }
 
         foreach (string kind in new[] { "node", "network", "secret", "config", "volume" })
@@ -263,8 +327,9 @@ public sealed class ServiceCommandTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         (await manager.CtlAsync("node", "update", "node-1", "--label", "a=1", "--label", "b=2")).Succeeded();
 
-        (await manager.CtlAsync(
-            "node", "update", "node-1", "--label-add", "c=3", "--label-rm", "a", "--availability", "drain")).Succeeded();
+        (
+            await manager.CtlAsync("node", "update", "node-1", "--label-add", "c=3", "--label-rm", "a", "--availability", "drain")
+        ).Succeeded();
 
         NodeSpec spec = manager.Writer.Committed.Get<Node>("n1")!.Spec;
         Assert.Equal(new Dictionary<string, string> { ["b"] = "2", ["c"] = "3" }, spec.Annotations.Labels.ToDictionary());

@@ -20,10 +20,31 @@ public sealed class ServiceSpecMapperTests
     public void Create_Process_HasItsSpecAsPayload()
     {
         ServiceSpec spec = Create(
-            "--name", "web", "--runtime", "process", "--command", "/bin/sleep", "--args=-n", "--args", "5", "--args", "a,b",
-            "--env", "A=1", "--dir", "/tmp", "--user", "www-data",
-            "--stop-signal", "SIGINT", "--stop-grace-period", "1m30s", "--replicas", "5",
-            "--running-when-listening");
+            "--name",
+            "web",
+            "--runtime",
+            "process",
+            "--command",
+            "/bin/sleep",
+            "--args=-n",
+            "--args",
+            "5",
+            "--args",
+            "a,b",
+            "--env",
+            "A=1",
+            "--dir",
+            "/tmp",
+            "--user",
+            "www-data",
+            "--stop-signal",
+            "SIGINT",
+            "--stop-grace-period",
+            "1m30s",
+            "--replicas",
+            "5",
+            "--running-when-listening"
+        );
 
         Assert.Equal("process", spec.Task.Generic.Kind);
         Assert.Equal(5UL, spec.Replicated.Replicas);
@@ -39,7 +60,8 @@ public sealed class ServiceSpecMapperTests
                 StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(90)),
                 RunningWhenListening = true,
             },
-            TaskWork.GetProcess(spec.Task));
+            TaskWork.GetProcess(spec.Task)
+        );
     }
 
     [Fact]
@@ -55,12 +77,13 @@ public sealed class ServiceSpecMapperTests
     {
         ServiceSpec spec = Create(
             "--name web --image nginx --mode global --command /bin/x --args a --args b --env A=1 --env B=2 --label k=v --label l "
-            + "--constraint node.role==worker --cpu-limit 2 --cpu-reservation 0.5 --memory-limit 1g --memory-reservation 512m "
-            + "--generic-resources gpu=2,ssd=1 --hostname h --init --tty --open-stdin --log-driver json-file --log-opt max-size=1m "
-            + "--network net --ports web:80:8080 --restart-condition none --restart-delay 1s --restart-max-attempts 3 --restart-window 1m "
-            + "--update-parallelism 0 --update-delay 2s --update-on-failure rollback "
-            + "--update-order start-first --rollback-parallelism 4 --replicas-max-per-node 2 --secret pw --secret key:file --config cfg "
-            + "--ulimit nofile=10:20 --bind /a:/b --volume v:/c:ro --tmpfs /d --add-capability NET_ADMIN --rm-capability CHOWN");
+                + "--constraint node.role==worker --cpu-limit 2 --cpu-reservation 0.5 --memory-limit 1g --memory-reservation 512m "
+                + "--generic-resources gpu=2,ssd=1 --hostname h --init --tty --open-stdin --log-driver json-file --log-opt max-size=1m "
+                + "--network net --ports web:80:8080 --restart-condition none --restart-delay 1s --restart-max-attempts 3 --restart-window 1m "
+                + "--update-parallelism 0 --update-delay 2s --update-on-failure rollback "
+                + "--update-order start-first --rollback-parallelism 4 --replicas-max-per-node 2 --secret pw --secret key:file --config cfg "
+                + "--ulimit nofile=10:20 --bind /a:/b --volume v:/c:ro --tmpfs /d --add-capability NET_ADMIN --rm-capability CHOWN"
+        );
 
         ContainerSpec container = spec.Task.Container;
         Assert.NotNull(spec.Global);
@@ -146,7 +169,8 @@ public sealed class ServiceSpecMapperTests
     public void Update_WhatIsTyped_ChangesAlone()
     {
         ServiceSpec spec = Create(
-            "--name web --image nginx --env A=1 --args x --replicas 3 --bind /a:/b --bind /c:/d --secret pw --secret key");
+            "--name web --image nginx --env A=1 --args x --replicas 3 --bind /a:/b --bind /c:/d --secret pw --secret key"
+        );
 
         Update(spec, "--env Z=1 --update-parallelism 2 --force --bind /e:/b --rm-secret pw --add-secret new --replicas 0");
 
@@ -165,11 +189,35 @@ public sealed class ServiceSpecMapperTests
 
         Update(spec, "--args b --args c");
 
-        Assert.Equal(new ProcessSpec { Command = "/bin/x", Args = { "b", "c" }, User = "u" }, TaskWork.GetProcess(spec.Task));
+        Assert.Equal(
+            new ProcessSpec
+            {
+                Command = "/bin/x",
+                Args = { "b", "c" },
+                User = "u",
+            },
+            TaskWork.GetProcess(spec.Task)
+        );
         Update(spec, "--command /bin/y");
-        Assert.Equal(new ProcessSpec { Command = "/bin/y", Args = { "b", "c" }, User = "u" }, TaskWork.GetProcess(spec.Task));
+        Assert.Equal(
+            new ProcessSpec
+            {
+                Command = "/bin/y",
+                Args = { "b", "c" },
+                User = "u",
+            },
+            TaskWork.GetProcess(spec.Task)
+        );
         Update(spec, "--command /bin/z --command=-d");
-        Assert.Equal(new ProcessSpec { Command = "/bin/z", Args = { "-d" }, User = "u" }, TaskWork.GetProcess(spec.Task));
+        Assert.Equal(
+            new ProcessSpec
+            {
+                Command = "/bin/z",
+                Args = { "-d" },
+                User = "u",
+            },
+            TaskWork.GetProcess(spec.Task)
+        );
         Assert.Throws<SwarmException>(() => Update(spec, "--image nginx"));
     }
 
@@ -226,34 +274,89 @@ public sealed class ServiceSpecMapperTests
     public void Create_FlagsOfDocker_AreSet()
     {
         ServiceSpec spec = Create(
-            "--name", "web", "--image", "nginx", "--update-monitor", "30s", "--update-max-failure-ratio", "0.25",
-            "--update-failure-action", "rollback",
-            "--rollback-monitor", "20s", "--rollback-max-failure-ratio", "1", "--rollback-failure-action", "continue",
-            "--placement-pref", "spread=node.labels.zone", "--placement-pref", "spread=engine.labels.rack",
-            "--health-cmd", "curl -f http://localhost/a,b", "--health-interval", "10s", "--health-retries", "3",
-            "--health-start-period", "1m", "--health-start-interval", "2s", "--health-timeout", "5s",
-            "--secret", "source=pw,target=db-password,uid=1000,gid=1001,mode=0440", "--config", "source=cfg,\"target=/etc/a,b\"",
-            "--container-label", "k=a,b", "--group", "audio,video", "--read-only", "--host", "db:fd00::5",
-            "--dns", "10.0.0.1", "--dns-search", "corp", "--dns-option", "ndots:2", "--sysctl", "net.core.somaxconn=1024",
-            "--limit-pids", "50", "--oom-score-adj=-500", "--memory-swap=-1", "--memory-swappiness", "0");
+            "--name",
+            "web",
+            "--image",
+            "nginx",
+            "--update-monitor",
+            "30s",
+            "--update-max-failure-ratio",
+            "0.25",
+            "--update-failure-action",
+            "rollback",
+            "--rollback-monitor",
+            "20s",
+            "--rollback-max-failure-ratio",
+            "1",
+            "--rollback-failure-action",
+            "continue",
+            "--placement-pref",
+            "spread=node.labels.zone",
+            "--placement-pref",
+            "spread=engine.labels.rack",
+            "--health-cmd",
+            "curl -f http://localhost/a,b",
+            "--health-interval",
+            "10s",
+            "--health-retries",
+            "3",
+            "--health-start-period",
+            "1m",
+            "--health-start-interval",
+            "2s",
+            "--health-timeout",
+            "5s",
+            "--secret",
+            "source=pw,target=db-password,uid=1000,gid=1001,mode=0440",
+            "--config",
+            "source=cfg,\"target=/etc/a,b\"",
+            "--container-label",
+            "k=a,b",
+            "--group",
+            "audio,video",
+            "--read-only",
+            "--host",
+            "db:fd00::5",
+            "--dns",
+            "10.0.0.1",
+            "--dns-search",
+            "corp",
+            "--dns-option",
+            "ndots:2",
+            "--sysctl",
+            "net.core.somaxconn=1024",
+            "--limit-pids",
+            "50",
+            "--oom-score-adj=-500",
+            "--memory-swap=-1",
+            "--memory-swappiness",
+            "0"
+        );
 
         Assert.Equal(
             new UpdateConfig
             {
-                Parallelism = 1, Monitor = new Duration { Seconds = 30 }, MaxFailureRatio = 0.25f,
+                Parallelism = 1,
+                Monitor = new Duration { Seconds = 30 },
+                MaxFailureRatio = 0.25f,
                 FailureAction = UpdateConfig.Types.FailureAction.Rollback,
             },
-            spec.Update);
+            spec.Update
+        );
         Assert.Equal(
             new UpdateConfig
             {
-                Parallelism = 1, Monitor = new Duration { Seconds = 20 }, MaxFailureRatio = 1,
+                Parallelism = 1,
+                Monitor = new Duration { Seconds = 20 },
+                MaxFailureRatio = 1,
                 FailureAction = UpdateConfig.Types.FailureAction.Continue,
             },
-            spec.Rollback);
+            spec.Rollback
+        );
         Assert.Equal(
             ["node.labels.zone", "engine.labels.rack"],
-            spec.Task.Placement.Preferences.Select(static p => p.Spread.SpreadDescriptor));
+            spec.Task.Placement.Preferences.Select(static p => p.Spread.SpreadDescriptor)
+        );
         Assert.Equal((-1L, 0L), (spec.Task.Resources.SwapBytes, spec.Task.Resources.MemorySwappiness));
         Assert.Equal(
             new ContainerSpec
@@ -273,14 +376,27 @@ public sealed class ServiceSpecMapperTests
                     new SecretReference
                     {
                         SecretName = "pw",
-                        File = new FileTarget { Name = "db-password", Uid = "1000", Gid = "1001", Mode = 0x120 },
+                        File = new FileTarget
+                        {
+                            Name = "db-password",
+                            Uid = "1000",
+                            Gid = "1001",
+                            Mode = 0x120,
+                        },
                     },
                 },
                 Configs =
                 {
                     new ConfigReference
                     {
-                        ConfigName = "cfg", File = new FileTarget { Name = "/etc/a,b", Uid = "0", Gid = "0", Mode = 0x124 },
+                        ConfigName = "cfg",
+                        File = new FileTarget
+                        {
+                            Name = "/etc/a,b",
+                            Uid = "0",
+                            Gid = "0",
+                            Mode = 0x124,
+                        },
                     },
                 },
                 Labels = { ["k"] = "a,b" },
@@ -289,13 +405,16 @@ public sealed class ServiceSpecMapperTests
                 Hosts = { "fd00::5 db" },
                 DnsConfig = new ContainerSpec.Types.DNSConfig
                 {
-                    Nameservers = { "10.0.0.1" }, Search = { "corp" }, Options = { "ndots:2" },
+                    Nameservers = { "10.0.0.1" },
+                    Search = { "corp" },
+                    Options = { "ndots:2" },
                 },
                 Sysctls = { ["net.core.somaxconn"] = "1024" },
                 PidsLimit = 50,
                 OomScoreAdj = -500,
             },
-            spec.Task.Container);
+            spec.Task.Container
+        );
     }
 
     [Fact]
@@ -316,12 +435,14 @@ public sealed class ServiceSpecMapperTests
     {
         ServiceSpec spec = Create(
             "--name web --image nginx --env A=1 --env B=2 --env C=3 --label k=v --label l=v --constraint node.role==worker "
-            + "--container-label x=y --bind /a:/b --bind /c:/d");
+                + "--container-label x=y --bind /a:/b --bind /c:/d"
+        );
 
         Update(
             spec,
             "--env-add B=4,5 --env-add D=6 --env-rm A --label-add k=w --label-rm l --constraint-add node.hostname!=a "
-            + "--constraint-rm node.role==worker --container-label-rm x --mount-rm /b");
+                + "--constraint-rm node.role==worker --container-label-rm x --mount-rm /b"
+        );
 
         Assert.Equal(["C=3", "B=4,5", "D=6"], spec.Task.Container.Env);
         Assert.Equal(new KeyValuePair<string, string>("k", "w"), Assert.Single(spec.Annotations.Labels));
@@ -353,19 +474,37 @@ public sealed class ServiceSpecMapperTests
     public void Update_PlacementPreferences_ChangesSingleLevels()
     {
         ServiceSpec spec = Create(
-            "--name", "web", "--image", "nginx", "--placement-pref", "spread=node.labels.zone", "--placement-pref", "spread=node.labels.rack");
+            "--name",
+            "web",
+            "--image",
+            "nginx",
+            "--placement-pref",
+            "spread=node.labels.zone",
+            "--placement-pref",
+            "spread=node.labels.rack"
+        );
 
         Update(spec, ["--placement-pref-rm", "spread=node.labels.zone", "--placement-pref-add", "spread=engine.labels.disk"]);
 
         Assert.Equal(
-            ["node.labels.rack", "engine.labels.disk"], spec.Task.Placement.Preferences.Select(static p => p.Spread.SpreadDescriptor));
+            ["node.labels.rack", "engine.labels.disk"],
+            spec.Task.Placement.Preferences.Select(static p => p.Spread.SpreadDescriptor)
+        );
     }
 
     [Fact]
     public void Update_SecurityOptions_ReplaceTheOldOnes()
     {
         ServiceSpec spec = Create(
-            "--name", "web", "--image", "nginx", "--security-opt", "no-new-privileges", "--security-opt", "apparmor=my-profile");
+            "--name",
+            "web",
+            "--image",
+            "nginx",
+            "--security-opt",
+            "no-new-privileges",
+            "--security-opt",
+            "apparmor=my-profile"
+        );
         Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Specs.SecurityText.Format(spec.Task.Container));
 
         Update(spec, ["--container-label", "a=b"]);
@@ -380,7 +519,8 @@ public sealed class ServiceSpecMapperTests
     public void Update_EmptyValues_ClearLists()
     {
         ServiceSpec spec = Create(
-            "--name web --image nginx --env A=1 --label k=v --constraint node.role==worker --placement-pref spread=node.labels.a");
+            "--name web --image nginx --env A=1 --label k=v --constraint node.role==worker --placement-pref spread=node.labels.a"
+        );
 
         Update(spec, ["--env", "", "--label", "", "--constraint", "", "--placement-pref", ""]);
 
@@ -394,17 +534,19 @@ public sealed class ServiceSpecMapperTests
     {
         ServiceSpec spec = Create(
             "--name web --image nginx --publish 30000:80,local=true -p 10.0.0.5:30053:53/udp -p published=30443,target=443,mode=host "
-            + "--network back,alias=shop,alias=web --network front");
+                + "--network back,alias=shop,alias=web --network front"
+        );
 
         Assert.Equal(
-            [(30000u, 80u), (30053u, 53u), (30443u, 443u)], spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort)));
+            [(30000u, 80u), (30053u, 53u), (30443u, 443u)],
+            spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort))
+        );
         Assert.Equal(PortConfig.Types.PublishMode.Host, spec.Endpoint.Ports[2].PublishMode);
         Assert.True(PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]).IsLocal);
         Assert.Equal("10.0.0.5", PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[1]).HostAddress?.ToString());
         Assert.Equal(["back", "front"], spec.Task.Networks.Select(static n => n.Target));
         Assert.Equal(["shop", "web"], spec.Task.Networks[0].Aliases);
-        Assert.Equal(
-            EndpointSpec.Types.ResolutionMode.Dnsrr, Create("--name web --image nginx --endpoint-mode dnsrr").Endpoint.Mode);
+        Assert.Equal(EndpointSpec.Types.ResolutionMode.Dnsrr, Create("--name web --image nginx --endpoint-mode dnsrr").Endpoint.Mode);
     }
 
     [Fact]
@@ -420,12 +562,14 @@ public sealed class ServiceSpecMapperTests
     public void Update_PortsAndNetworks_ChangesSingleValues()
     {
         ServiceSpec spec = Create(
-            "--name web --image nginx --label a=b -p 30000:80,local=true -p 30001:81 -p 30053:53/udp --network back --network front");
+            "--name web --image nginx --label a=b -p 30000:80,local=true -p 30001:81 -p 30053:53/udp --network back --network front"
+        );
 
         Update(
             spec,
             "--publish-add 30001:8081 --port-add 30002:82 --publish-rm 80 --publish-rm 81 --port-rm 53/udp "
-            + "--network-add side --network-rm back");
+                + "--network-add side --network-rm back"
+        );
 
         Assert.Equal([(30001u, 8081u), (30002u, 82u)], spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort)));
         Assert.Equal(["front", "side"], spec.Task.Networks.Select(static n => n.Target));

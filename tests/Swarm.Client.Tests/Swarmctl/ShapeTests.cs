@@ -21,7 +21,8 @@ public sealed class ShapeTests
             kbdzjk8ro4i73myuo3tjiu07t  n       |
 
             """.Replace("|", "", StringComparison.Ordinal),
-            Text(table.WriteTo));
+            Text(table.WriteTo)
+        );
     }
 
     [Fact]
@@ -37,7 +38,8 @@ public sealed class ShapeTests
             f1trp2ksgm87cvxblji36bnfj    glob       0       node-1
 
             """,
-            Text(table.WriteTo));
+            Text(table.WriteTo)
+        );
     }
 
     [Fact]
@@ -66,7 +68,8 @@ public sealed class ShapeTests
               Image           : busybox
 
             """.Replace("|", "", StringComparison.Ordinal),
-            Text(fields.WriteTo));
+            Text(fields.WriteTo)
+        );
     }
 
     [Fact]

@@ -29,13 +29,18 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(
             "Creating network st_default\nCreating secret st_pw\nCreating service st_web\nCreating service st_agent\n",
-            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output);
-        Assert.Equal("Stack st has not changed\n", (await manager.CtlAsync("stack", "up", "--compose-file", path, "st")).Succeeded().Output);
+            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output
+        );
+        Assert.Equal(
+            "Stack st has not changed\n",
+            (await manager.CtlAsync("stack", "up", "--compose-file", path, "st")).Succeeded().Output
+        );
 
         Write("c.yml", File.Replace("busybox", "busybox:2", StringComparison.Ordinal));
         Assert.Equal(
             $"Updating service st_agent (id: {IdOf(manager, "st_agent")})\n",
-            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output);
+            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output
+        );
     }
 
     // The data of a secret never changes, so the stack uses a new version.
@@ -51,8 +56,7 @@ public sealed class StackCommandTests : IDisposable
         Write("pw.txt", "two");
         string output = (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output;
 
-        Assert.Equal(
-            $"Updating secret st_pw (id: {first})\nUpdating service st_web (id: {IdOf(manager, "st_web")})\n", output);
+        Assert.Equal($"Updating secret st_pw (id: {first})\nUpdating service st_web (id: {IdOf(manager, "st_web")})\n", output);
         Service web = manager.Writer.Committed.Get<Service>(IdOf(manager, "st_web"))!;
         Secret used = manager.Writer.Committed.Get<Secret>(Assert.Single(web.Spec.Task.Container.Secrets).SecretId)!;
         Assert.Equal(("st_pw.v2", "two"), (used.Spec.Annotations.Name, used.Spec.Data.ToStringUtf8()));
@@ -65,7 +69,10 @@ public sealed class StackCommandTests : IDisposable
     {
         await using TestManager manager = await TestManager.StartAsync();
         string key = new('k', 61);
-        string path = Write("c.yml", File.Replace("pw:", key + ":", StringComparison.Ordinal).Replace("[pw]", $"[{key}]", StringComparison.Ordinal));
+        string path = Write(
+            "c.yml",
+            File.Replace("pw:", key + ":", StringComparison.Ordinal).Replace("[pw]", $"[{key}]", StringComparison.Ordinal)
+        );
         Write("pw.txt", "one");
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
 
@@ -76,7 +83,8 @@ public sealed class StackCommandTests : IDisposable
         Assert.Contains(
             $"the name st_{key}.v2 of the new version has more than 64 characters: create a secret with a shorter name",
             result.Error,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -109,7 +117,10 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(0, result.Exit);
         Assert.Contains(
-            "Warning: secret st_pw stays until the update of service st_web is complete: then repeat the command", result.Error, StringComparison.Ordinal);
+            "Warning: secret st_pw stays until the update of service st_web is complete: then repeat the command",
+            result.Error,
+            StringComparison.Ordinal
+        );
         Assert.Equal(1, manager.Writer.Committed.Count<Secret>());
 
         // Without tasks, the update is complete.
@@ -122,7 +133,10 @@ public sealed class StackCommandTests : IDisposable
     public async Task Deploy_DryRunWithNewDataOfAConfig_ListsTheServiceThatUsesIt()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        string path = Write("c.yml", "services: { web: { image: nginx, configs: [page] }, db: { image: pg } }\nconfigs: { page: { file: ./page.html } }");
+        string path = Write(
+            "c.yml",
+            "services: { web: { image: nginx, configs: [page] }, db: { image: pg } }\nconfigs: { page: { file: ./page.html } }"
+        );
         Write("page.html", "one");
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
 
@@ -159,9 +173,9 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "--wait", "--wait-timeout", "100s", "st");
 
         Assert.Equal(1, result.Exit);
-        Assert.All(
-            (string[])["st_a", "st_b", "st_c"],
-            name => Assert.Contains($"Error: service {name}: 0/1 tasks are running after", result.Error, StringComparison.Ordinal));
+        Assert.All((string[])["st_a", "st_b", "st_c"], name =>
+            Assert.Contains($"Error: service {name}: 0/1 tasks are running after", result.Error, StringComparison.Ordinal)
+        );
 
         // The clock is simulated. One limit for each service would take 300 seconds.
         Assert.InRange(manager.Time.GetUtcNow() - start, TimeSpan.FromSeconds(100), TimeSpan.FromSeconds(299));
@@ -194,8 +208,9 @@ public sealed class StackCommandTests : IDisposable
         Stack stack = ComposeFile.Parse("st", "services: { a: { image: nginx }, b: { image: nginx } }", new ComposeOptions());
         StackDeployment deployment = await manager.Client.DeployStackAsync(stack, cancellationToken: TestContext.Current.CancellationToken);
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => deployment.WaitAsync(cancellationToken: TestContext.Current.CancellationToken));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            deployment.WaitAsync(cancellationToken: TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
         Assert.Contains("service st_a: 0/1 tasks are running", error.Message, StringComparison.Ordinal);
@@ -236,7 +251,8 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(
             "Creating network st_front\nCreating service st_web\n",
-            (await manager.CtlAsync("stack", "deploy", "--bundle-file", path, "st")).Succeeded().Output);
+            (await manager.CtlAsync("stack", "deploy", "--bundle-file", path, "st")).Succeeded().Output
+        );
     }
 
     [Fact]
@@ -246,7 +262,8 @@ public sealed class StackCommandTests : IDisposable
         string path = Write("c.yml", "services: { web: { image: nginx, networks: [front] } }\nnetworks: { front: { external: true } }");
 
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).FailedWith(
-            "stack st needs the network front, but it does not exist: create it, or remove external: true from the file");
+            "stack st needs the network front, but it does not exist: create it, or remove external: true from the file"
+        );
 
         Assert.Equal(0, manager.Writer.Committed.Count<Service>());
     }
@@ -258,7 +275,9 @@ public sealed class StackCommandTests : IDisposable
         string wrong = Write("wrong.yml", "services:\n  web: { imagee: nginx }\n");
         string unusual = Write("unusual.yml", "services:\n  web: { image: nginx, build: . }\n");
 
-        (await manager.CtlAsync("stack", "deploy", "-c", wrong, "st")).FailedWith($"{wrong}:2: services.web.imagee is not a key of Compose files");
+        (await manager.CtlAsync("stack", "deploy", "-c", wrong, "st")).FailedWith(
+            $"{wrong}:2: services.web.imagee is not a key of Compose files"
+        );
         (await manager.CtlAsync("stack", "deploy", "st")).FailedWith("add a Compose file, such as --compose-file compose.yml");
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", unusual, "st");
 
@@ -276,11 +295,16 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal("Name  Services\n----  --------\nst    2\n", (await manager.CtlAsync("stack", "ls")).Succeeded().Output);
         Assert.Equal("st has 2\n", (await manager.CtlAsync("stack", "ls", "--format", "{{.Name}} has {{.Services}}")).Succeeded().Output);
-        Assert.Contains("\"services\": 2", (await manager.CtlAsync("stack", "ls", "--format", "json")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"services\": 2",
+            (await manager.CtlAsync("stack", "ls", "--format", "json")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
         Assert.Equal("st\t2 services\n", (await manager.CtlAsync("__complete", "--", "stack", "rm", "")).Succeeded().Output);
         Assert.Equal(
             ["st_agent", "st_web"],
-            (await manager.CtlAsync("stack", "services", "st", "--format", "{{.Name}}")).Succeeded().Output.Split('\n')[..^1].Order());
+            (await manager.CtlAsync("stack", "services", "st", "--format", "{{.Name}}")).Succeeded().Output.Split('\n')[..^1].Order()
+        );
         Assert.StartsWith("ID  Name", (await manager.CtlAsync("stack", "ps", "st")).Succeeded().Output, StringComparison.Ordinal);
         (await manager.CtlAsync("stack", "ps", "no")).FailedWith("nothing found in stack: no");
         Assert.Equal((0, "", "Nothing found in stack: no\n"), Flatten(await manager.CtlAsync("stack", "services", "no")));
@@ -298,8 +322,13 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "rm", "st", "no");
 
         Assert.Equal(
-            (0, "Removing service st_agent\nRemoving service st_web\nRemoving secret st_pw\nRemoving network st_default\n", "Nothing found in stack: no\n"),
-            Flatten(result));
+            (
+                0,
+                "Removing service st_agent\nRemoving service st_web\nRemoving secret st_pw\nRemoving network st_default\n",
+                "Nothing found in stack: no\n"
+            ),
+            Flatten(result)
+        );
         Assert.Equal("other", Assert.Single(manager.Writer.Committed.All<Service>()).Spec.Annotations.Name);
         Assert.Equal(0, manager.Writer.Committed.Count<Secret>());
     }
@@ -329,7 +358,9 @@ public sealed class StackCommandTests : IDisposable
         foreach (string stack in (string[])["one", "two"])
         {
             (await manager.CtlAsync("stack", "deploy", "-c", path, stack)).Succeeded();
-            (await manager.CtlAsync("service", "create", "--name", $"{stack}-user", "--image", "busybox", "--secret", $"{stack}_pw")).Succeeded();
+            (
+                await manager.CtlAsync("service", "create", "--name", $"{stack}-user", "--image", "busybox", "--secret", $"{stack}_pw")
+            ).Succeeded();
         }
 
         CtlResult result = await manager.CtlAsync("stack", "rm", "one", "two");
@@ -351,9 +382,13 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(
             "services:\n  web:\n    image: nginx:3\n    user: www\n",
-            (await manager.CtlAsync("stack", "config", "-c", first, "-c", second, "--env-file", variables)).Succeeded().Output);
+            (await manager.CtlAsync("stack", "config", "-c", first, "-c", second, "--env-file", variables)).Succeeded().Output
+        );
         Assert.Contains(
-            "nginx:${WEB_TAG}", (await manager.CtlAsync("stack", "config", "-c", first, "--skip-interpolation")).Succeeded().Output, StringComparison.Ordinal);
+            "nginx:${WEB_TAG}",
+            (await manager.CtlAsync("stack", "config", "-c", first, "--skip-interpolation")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -362,14 +397,22 @@ public sealed class StackCommandTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         string path = Write("p.yml", "services: { web: { image: nginx }, shell: { image: busybox, profiles: [debug] } }");
 
-        Assert.DoesNotContain("busybox", (await manager.CtlAsync("stack", "config", "-c", path)).Succeeded().Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "busybox",
+            (await manager.CtlAsync("stack", "config", "-c", path)).Succeeded().Output,
+            StringComparison.Ordinal
+        );
         Assert.Contains(
-            "busybox", (await manager.CtlAsync("stack", "config", "-c", path, "--profile", "debug")).Succeeded().Output, StringComparison.Ordinal);
+            "busybox",
+            (await manager.CtlAsync("stack", "config", "-c", path, "--profile", "debug")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
     }
 
     private static (int Exit, string Output, string Error) Flatten(CtlResult result) => (result.Exit, result.Output, result.Error);
 
-    private static string IdOf(TestManager manager, string name) => manager.Writer.Committed.All<Service>().Single(s => s.Spec.Annotations.Name == name).Id;
+    private static string IdOf(TestManager manager, string name) =>
+        manager.Writer.Committed.All<Service>().Single(s => s.Spec.Annotations.Name == name).Id;
 
     private string Write(string name, string text)
     {

@@ -11,9 +11,10 @@ public sealed class SwarmKitFlagTests
     [InlineData("cluster inspect", "")]
     [InlineData("cluster ls", "-q --quiet")]
     [InlineData("cluster unlock-key", "")]
-    [InlineData("cluster update",
-        "--autolock --certexpiry --heartbeatperiod --log-driver --log-opt --rotate-join-token --rotate-unlock-key "
-        + "--taskhistory")]
+    [InlineData(
+        "cluster update",
+        "--autolock --certexpiry --heartbeatperiod --log-driver --log-opt --rotate-join-token --rotate-unlock-key " + "--taskhistory"
+    )]
     [InlineData("config create", "-f --file")]
     [InlineData("config inspect", "")]
     [InlineData("config ls", "-q --quiet")]
@@ -35,24 +36,28 @@ public sealed class SwarmKitFlagTests
     [InlineData("secret inspect", "")]
     [InlineData("secret ls", "-q --quiet")]
     [InlineData("secret remove", "")]
-    [InlineData("service create",
+    [InlineData(
+        "service create",
         "--args --bind --command --constraint --cpu-limit --cpu-reservation --env --generic-resources --hostname "
-        + "--image --init --label --log-driver --log-opt --memory-limit --memory-reservation --mode --name --network "
-        + "--npipe --open-stdin --ports --replicas --replicas-max-per-node --restart-condition --restart-delay "
-        + "--restart-max-attempts --restart-window --rollback-delay --rollback-on-failure --rollback-order "
-        + "--rollback-parallelism --secret --tmpfs --tty --ulimit --update-delay --update-on-failure --update-order "
-        + "--update-parallelism --volume")]
+            + "--image --init --label --log-driver --log-opt --memory-limit --memory-reservation --mode --name --network "
+            + "--npipe --open-stdin --ports --replicas --replicas-max-per-node --restart-condition --restart-delay "
+            + "--restart-max-attempts --restart-window --rollback-delay --rollback-on-failure --rollback-order "
+            + "--rollback-parallelism --secret --tmpfs --tty --ulimit --update-delay --update-on-failure --update-order "
+            + "--update-parallelism --volume"
+    )]
     [InlineData("service inspect", "-a --all")]
     [InlineData("service logs", "-f --follow")]
     [InlineData("service ls", "-q --quiet")]
     [InlineData("service remove", "")]
-    [InlineData("service update",
+    [InlineData(
+        "service update",
         "--add-capability --add-config --add-secret --args --bind --command --constraint --cpu-limit --cpu-reservation "
-        + "--env --force --generic-resources --hostname --image --init --label --log-driver --log-opt --memory-limit "
-        + "--memory-reservation --name --network --npipe --open-stdin --ports --replicas --replicas-max-per-node "
-        + "--restart-condition --restart-delay --restart-max-attempts --restart-window --rm-capability --rm-config "
-        + "--rm-secret --rollback-delay --rollback-on-failure --rollback-order --rollback-parallelism --tmpfs --tty "
-        + "--ulimit --update-delay --update-on-failure --update-order --update-parallelism --volume")]
+            + "--env --force --generic-resources --hostname --image --init --label --log-driver --log-opt --memory-limit "
+            + "--memory-reservation --name --network --npipe --open-stdin --ports --replicas --replicas-max-per-node "
+            + "--restart-condition --restart-delay --restart-max-attempts --restart-window --rm-capability --rm-config "
+            + "--rm-secret --rollback-delay --rollback-on-failure --rollback-order --rollback-parallelism --tmpfs --tty "
+            + "--ulimit --update-delay --update-on-failure --update-order --update-parallelism --volume"
+    )]
     [InlineData("task inspect", "")]
     [InlineData("task ls", "-a --all -q --quiet")]
     [InlineData("task remove", "")]
@@ -65,16 +70,19 @@ public sealed class SwarmKitFlagTests
 
     [Theory]
     [InlineData("create", "--secret --config --env-file")]
-    [InlineData("update",
+    [InlineData(
+        "update",
         "--rollback --force --constraint-add --constraint-rm --placement-pref-add --placement-pref-rm "
-        + "--container-label-add --container-label-rm --env-add --env-rm --label-add "
-        + "--label-rm --mount-add --mount-rm --network-add --network-rm --publish-add --publish-rm --port-add --port-rm --secret-add "
-        + "--secret-rm --config-add --config-rm --dns-add --dns-rm --dns-option-add --dns-option-rm --dns-search-add --dns-search-rm "
-        + "--group-add --group-rm --host-add --host-rm --sysctl-add --sysctl-rm --ulimit-add --ulimit-rm --generic-resource-add "
-        + "--generic-resource-rm --args")]
+            + "--container-label-add --container-label-rm --env-add --env-rm --label-add "
+            + "--label-rm --mount-add --mount-rm --network-add --network-rm --publish-add --publish-rm --port-add --port-rm --secret-add "
+            + "--secret-rm --config-add --config-rm --dns-add --dns-rm --dns-option-add --dns-option-rm --dns-search-add --dns-search-rm "
+            + "--group-add --group-rm --host-add --host-rm --sysctl-add --sysctl-rm --ulimit-add --ulimit-rm --generic-resource-add "
+            + "--generic-resource-rm --args"
+    )]
     public void Service_HasTheFlagsOfDocker(string command, string more)
     {
-        const string Flags = "--constraint --container-label --dns --dns-option --dns-search --endpoint-mode --env --group --health-cmd "
+        const string Flags =
+            "--constraint --container-label --dns --dns-option --dns-search --endpoint-mode --env --group --health-cmd "
             + "--health-interval --health-retries --health-start-interval --health-start-period --health-timeout --host "
             + "--hostname --image --init --label --limit-pids --log-driver --log-opt --mount --memory-swap --memory-swappiness "
             + "--network --no-healthcheck --oom-score-adj --placement-pref --publish -p --read-only --replicas "
@@ -93,9 +101,11 @@ public sealed class SwarmKitFlagTests
     [InlineData("config create", "-l --label --template-driver")]
     [InlineData("config inspect", "-f --format --pretty")]
     [InlineData("config ls", "-f --filter --format -q --quiet")]
-    [InlineData("network create",
+    [InlineData(
+        "network create",
         "-d --driver -o --opt --subnet --gateway --ip-range --aux-address --ipam-driver --ipv4 --ipv6 --internal --attachable --ingress --label "
-        + "--scope --ipam-opt --config-only --config-from")]
+            + "--scope --ipam-opt --config-only --config-from"
+    )]
     [InlineData("network connect", "--alias --driver-opt --gw-priority --ip --ip6 --link --link-local-ip")]
     [InlineData("network disconnect", "-f --force")]
     [InlineData("network inspect", "-f --format -v --verbose")]
@@ -183,9 +193,26 @@ public sealed class SwarmKitFlagTests
         // A comma is never part of these values, so it can separate them. Values of all other flags stay intact.
         string[] separated =
         [
-            "--add-capability", "--rm-capability", "--rm-config", "--rm-secret", "--constraint", "--constraint-add", "--group", "--dns",
-            "--dns-option", "--dns-search", "--group-add", "--dns-add", "--dns-option-add", "--dns-search-add", "--network", "--network-rm",
-            "--start-after", "--follow-secret", "--follow-config", "--node",
+            "--add-capability",
+            "--rm-capability",
+            "--rm-config",
+            "--rm-secret",
+            "--constraint",
+            "--constraint-add",
+            "--group",
+            "--dns",
+            "--dns-option",
+            "--dns-search",
+            "--group-add",
+            "--dns-add",
+            "--dns-option-add",
+            "--dns-search-add",
+            "--network",
+            "--network-rm",
+            "--start-after",
+            "--follow-secret",
+            "--follow-config",
+            "--node",
         ];
         Option<string[]>[] lists = [.. Leaves(Root()).SelectMany(static c => c.Options).OfType<Option<string[]>>()];
 
@@ -194,7 +221,8 @@ public sealed class SwarmKitFlagTests
         Assert.Empty(cut.Except(separated));
         Assert.Superset(
             new HashSet<string> { "--args", "--command", "--container-label", "--env", "--label", "--log-opt", "--opts", "--sysctl" },
-            lists.Select(static o => o.Name).Except(cut).ToHashSet());
+            lists.Select(static o => o.Name).Except(cut).ToHashSet()
+        );
     }
 
     private static IEnumerable<Command> Leaves(Command command) =>
@@ -206,8 +234,16 @@ public sealed class SwarmKitFlagTests
         return result.Errors.Count > 0 ? [] : result.GetValue(option)!;
     }
 
-    private static RootCommand Root() => App.Build(new Cli(
-        TextWriter.Null, TextWriter.Null, TimeProvider.System, static _ => throw new InvalidOperationException("nothing is run"), live: false));
+    private static RootCommand Root() =>
+        App.Build(
+            new Cli(
+                TextWriter.Null,
+                TextWriter.Null,
+                TimeProvider.System,
+                static _ => throw new InvalidOperationException("nothing is run"),
+                live: false
+            )
+        );
 
     private static Command Sub(Command command, string name) =>
         Assert.Single(command.Subcommands, c => c.Name == name || c.Aliases.Contains(name));

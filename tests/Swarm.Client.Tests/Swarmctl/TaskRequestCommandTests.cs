@@ -8,15 +8,31 @@ namespace Swarm.Client.Tests.Swarmctl;
 public sealed class TaskRequestCommandTests
 {
     private readonly FakeExecs _execs = new();
-    private readonly FakeUsage _usage = new(new UsageReport
-    {
-        Tasks =
+    private readonly FakeUsage _usage = new(
+        new UsageReport
         {
-            new TaskUsage { TaskId = "t1", ServiceId = "s1", NodeId = "n1", NanoCpus = 1_500_000_000, MemoryBytes = 3 << 20 },
-            new TaskUsage { TaskId = "t2", ServiceId = "s1", NodeId = "n2", NanoCpus = 4_000_000, MemoryBytes = 1 << 20 },
-        },
-        MissingNodeIds = { "n3" },
-    });
+            Tasks =
+            {
+                new TaskUsage
+                {
+                    TaskId = "t1",
+                    ServiceId = "s1",
+                    NodeId = "n1",
+                    NanoCpus = 1_500_000_000,
+                    MemoryBytes = 3 << 20,
+                },
+                new TaskUsage
+                {
+                    TaskId = "t2",
+                    ServiceId = "s1",
+                    NodeId = "n2",
+                    NanoCpus = 4_000_000,
+                    MemoryBytes = 1 << 20,
+                },
+            },
+            MissingNodeIds = { "n3" },
+        }
+    );
 
     [Theory]
     [InlineData("task", "exec", "-i", "t1", "cat", "-n", "--help")]
@@ -43,7 +59,16 @@ public sealed class TaskRequestCommandTests
 
         Assert.Equal(new CtlResult(3, "", ""), result);
         Assert.Equal(
-            new ExecStart { TaskId = "t1", Command = { "cat" }, Env = { "A=1", "B=2,3" }, User = "me", Dir = "/tmp" }, _execs.Program);
+            new ExecStart
+            {
+                TaskId = "t1",
+                Command = { "cat" },
+                Env = { "A=1", "B=2,3" },
+                User = "me",
+                Dir = "/tmp",
+            },
+            _execs.Program
+        );
     }
 
     [Fact]
@@ -71,7 +96,8 @@ public sealed class TaskRequestCommandTests
             t2  web.1.t2  node-2  0.4%    1.0 MiB
 
             """,
-            result.Output);
+            result.Output
+        );
         Assert.Equal("Warning: no values from n3. These nodes are not connected, or they are Docker Engines.\n", result.Error);
     }
 

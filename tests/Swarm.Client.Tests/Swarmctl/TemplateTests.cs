@@ -25,7 +25,10 @@ public sealed class TemplateTests
     [InlineData("{{.Spec.Task.Container.Env}}", "[A=1 B=2]")]
     [InlineData("a\\tb\\n{{- .ID -}}  c", "a\tbs1c")]
     [InlineData("{{range .Spec.Task.Container.Env}}{{$.ID}}{{end}}", "s1s1")]
-    [InlineData("{{range .Spec.Labels}}{{range $.Spec.Task.Container.Env -}} {{.}} {{- end}}:{{.}} {{else}}x{{end}}{{.ID}}", "A=1B=2:1 A=1B=2:x\"y s1")]
+    [InlineData(
+        "{{range .Spec.Labels}}{{range $.Spec.Task.Container.Env -}} {{.}} {{- end}}:{{.}} {{else}}x{{end}}{{.ID}}",
+        "A=1B=2:1 A=1B=2:x\"y s1"
+    )]
     [InlineData("{{if .UpdateStatus}}{{.Nothing}}{{else if eq (len .ID) 2}}y{{else}}z{{end}}{{/* nothing */}}", "y")]
     [InlineData("a {{-json.ID-}} b", "a\"s1\"b")]
     public void Format_Service_HasTheFields(string template, string text) => Assert.Equal(text, Template.Parse(template).Format(Sample()));
@@ -60,13 +63,17 @@ public sealed class TemplateTests
         Assert.Equal(
             "web 0/2 replicated busybox:local\n",
             (await manager.CtlAsync("service", "ls", "--format", "{{.Name}} {{.Replicas}} {{.Mode}} {{.Spec.Task.Container.Image}}"))
-                .Succeeded().Output);
+                .Succeeded()
+                .Output
+        );
         Assert.Equal(
             "Name  Image\n----  -----\nweb   busybox:local\n",
-            (await manager.CtlAsync("service", "ls", "--format", "table {{.Name}}\\t{{.Image}}")).Succeeded().Output);
+            (await manager.CtlAsync("service", "ls", "--format", "table {{.Name}}\\t{{.Image}}")).Succeeded().Output
+        );
         Assert.Equal(
             "{\"ID\":\"s1\",\"Name\":\"web\",\"Image\":\"busybox:local\",\"Replicas\":\"0/2\",\"Mode\":\"replicated\",\"Ports\":\"\"}\n",
-            (await manager.CtlAsync("service", "ls", "--format", "{{json .}}")).Succeeded().Output);
+            (await manager.CtlAsync("service", "ls", "--format", "{{json .}}")).Succeeded().Output
+        );
         string json = (await manager.CtlAsync("service", "ls", "--output", "json")).Succeeded().Output;
         Assert.Contains("\"id\": \"s1\"", json, StringComparison.Ordinal);
         (await manager.CtlAsync("service", "ls", "--format", "{{.Nothing}}")).FailedWith("there is no field 'Nothing'");
@@ -82,10 +89,17 @@ public sealed class TemplateTests
         await manager.PutAsync(Sample());
         await manager.PutAsync(TestObjects.Task("t1", Sample()));
 
-        Assert.Equal("web.1 busybox:local\n", (await manager.CtlAsync("task", "ls", "--format", "{{.Name}} {{.Image}}")).Succeeded().Output);
-        Assert.Matches("^password .* ago\n$", (await manager.CtlAsync("secret", "ls", "--format", "{{.Name}} {{.CreatedAt}}")).Succeeded().Output);
+        Assert.Equal(
+            "web.1 busybox:local\n",
+            (await manager.CtlAsync("task", "ls", "--format", "{{.Name}} {{.Image}}")).Succeeded().Output
+        );
+        Assert.Matches(
+            "^password .* ago\n$",
+            (await manager.CtlAsync("secret", "ls", "--format", "{{.Name}} {{.CreatedAt}}")).Succeeded().Output
+        );
         (await manager.CtlAsync("secret", "ls", "--format", "{{.Age}}")).FailedWith(
-            "there is no field 'Age'. Possible columns: ID, Name, Driver, Created, CreatedAt, UpdatedAt. --format json shows more fields");
+            "there is no field 'Age'. Possible columns: ID, Name, Driver, Created, CreatedAt, UpdatedAt. --format json shows more fields"
+        );
     }
 
     private static Service Sample()

@@ -22,7 +22,8 @@ public sealed class VersionCommandTests
         Assert.Equal("replicated.replicas: 1 -> 3\n", (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output);
         Assert.Equal(
             "task.container.image: web:2 -> web:1\n",
-            (await manager.CtlAsync("service", "diff", "web", "--from", "2", "--to", "1")).Succeeded().Output);
+            (await manager.CtlAsync("service", "diff", "web", "--from", "2", "--to", "1")).Succeeded().Output
+        );
 
         (await manager.CtlAsync("service", "rollback", "web", "--to", "1")).Succeeded();
         Assert.Equal("web:1", Assert.Single(manager.Writer.Committed.All<Service>()).Spec.Task.Container.Image);
@@ -39,8 +40,15 @@ public sealed class VersionCommandTests
         await manager.CtlAsync("service", "create", "--name", "web", "--image", "web:1");
         await manager.CtlAsync("service", "update", "web", "--image", "web:2");
         Service updated = Assert.Single(manager.Writer.Committed.All<Service>());
-        await manager.WriteAsync(tx => tx.Update(updated
-            .WithSpec(updated.PreviousSpec).WithSpecVersion(updated.PreviousSpecVersion).WithPreviousSpec(null).WithPreviousSpecVersion(null)));
+        await manager.WriteAsync(tx =>
+            tx.Update(
+                updated
+                    .WithSpec(updated.PreviousSpec)
+                    .WithSpecVersion(updated.PreviousSpecVersion)
+                    .WithPreviousSpec(null)
+                    .WithPreviousSpecVersion(null)
+            )
+        );
 
         Assert.Equal("task.container.image: web:2 -> web:1\n", (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output);
     }
@@ -51,13 +59,21 @@ public sealed class VersionCommandTests
         await using TestManager manager = await TestManager.StartAsync();
         manager.Input = "data";
         (await manager.CtlAsync("secret", "create", "password")).Succeeded();
-        (await manager.CtlAsync("service", "create", "--name", "web", "--runtime", "process", "--command", "x", "--secret", "password"))
-            .Succeeded();
+        (
+            await manager.CtlAsync("service", "create", "--name", "web", "--runtime", "process", "--command", "x", "--secret", "password")
+        ).Succeeded();
         (await manager.CtlAsync("secret", "update", "password")).Succeeded();
         (await manager.CtlAsync("service", "update", "web", "--rm-secret", "password", "--add-secret", "password")).Succeeded();
 
-        Assert.Equal("task.secrets[password]: password -> password.v2\n", (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output);
-        Assert.Contains(": password -> password.v2\n", (await manager.CtlAsync("service", "history", "web")).Output, StringComparison.Ordinal);
+        Assert.Equal(
+            "task.secrets[password]: password -> password.v2\n",
+            (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output
+        );
+        Assert.Contains(
+            ": password -> password.v2\n",
+            (await manager.CtlAsync("service", "history", "web")).Output,
+            StringComparison.Ordinal
+        );
         Assert.Matches(@"(?m)^  Secrets +: \[password\.v2\]$", (await manager.CtlAsync("service", "inspect", "web")).Succeeded().Output);
     }
 
@@ -70,9 +86,20 @@ public sealed class VersionCommandTests
         {
             await File.WriteAllTextAsync(file, "data", TestContext.Current.CancellationToken);
             (await manager.CtlAsync("secret", "create", "password", "--file", file)).Succeeded();
-            (await manager.CtlAsync(
-                "service", "create", "--name", "web", "--image", "web:1",
-                "--secret", "password", "--follow-secret", "password")).Succeeded();
+            (
+                await manager.CtlAsync(
+                    "service",
+                    "create",
+                    "--name",
+                    "web",
+                    "--image",
+                    "web:1",
+                    "--secret",
+                    "password",
+                    "--follow-secret",
+                    "password"
+                )
+            ).Succeeded();
 
             Assert.Equal("password.v2\n", (await manager.CtlAsync("secret", "update", "password", "--file", file)).Succeeded().Output);
 
@@ -114,8 +141,14 @@ public sealed class VersionCommandTests
         (await manager.CtlAsync(kind, "rm", "tok", "tok.v2")).Succeeded();
         Assert.Equal("", await NamesAsync());
 
-        async Task<string> NamesAsync() => string.Concat((await manager.CtlAsync(kind, "ls", "--format", "{{.Name}}"))
-            .Succeeded().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal).Select(static n => n + "\n"));
+        async Task<string> NamesAsync() =>
+            string.Concat(
+                (await manager.CtlAsync(kind, "ls", "--format", "{{.Name}}"))
+                    .Succeeded()
+                    .Output.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                    .Order(StringComparer.Ordinal)
+                    .Select(static n => n + "\n")
+            );
     }
 
     [Fact]
@@ -145,7 +178,8 @@ public sealed class VersionCommandTests
             Nothing has moved. Run the command again with --apply to move these tasks.
 
             """,
-            (await manager.CtlAsync("service", "rebalance")).Succeeded().Output);
+            (await manager.CtlAsync("service", "rebalance")).Succeeded().Output
+        );
         Assert.Equal("No task was moved yet.\n", (await manager.CtlAsync("service", "rebalance", "--status")).Succeeded().Output);
 
         (await manager.CtlAsync("service", "rebalance", "web", "--apply", "--detach")).Succeeded();
@@ -153,18 +187,24 @@ public sealed class VersionCommandTests
         CtlResult second = await manager.CtlAsync("service", "rebalance", "--apply");
         Assert.Contains("tasks are already moving", second.Error, StringComparison.Ordinal);
         Assert.Equal(
-            "0/1 moved, stopped: requested by a user\n", (await manager.CtlAsync("service", "rebalance", "--stop")).Succeeded().Output);
+            "0/1 moved, stopped: requested by a user\n",
+            (await manager.CtlAsync("service", "rebalance", "--stop")).Succeeded().Output
+        );
     }
 
     [Fact]
-    public void Rebalance_Line_HasAllNumbers() => Assert.Equal(
-        "3/8 moved, 1 no longer possible, 2 in progress",
-        RebalanceCommand.Line(new RebalanceStatus
-        {
-            State = RebalanceStatus.Types.State.Running,
-            Requested = 8,
-            Moved = 3,
-            Skipped = 1,
-            InProgress = { new TaskMoveInProgress(), new TaskMoveInProgress() },
-        }));
+    public void Rebalance_Line_HasAllNumbers() =>
+        Assert.Equal(
+            "3/8 moved, 1 no longer possible, 2 in progress",
+            RebalanceCommand.Line(
+                new RebalanceStatus
+                {
+                    State = RebalanceStatus.Types.State.Running,
+                    Requested = 8,
+                    Moved = 3,
+                    Skipped = 1,
+                    InProgress = { new TaskMoveInProgress(), new TaskMoveInProgress() },
+                }
+            )
+        );
 }

@@ -9,7 +9,13 @@ public sealed class WaitLineTests
     [Theory]
     [InlineData(4, 4, ServicePhase.Converged, "", "web: 4/4 running, converged")]
     [InlineData(3, 3, ServicePhase.Converging, "", "web: 3/4 running, converging")]
-    [InlineData(3, 1, ServicePhase.Converging, "web.2: no suitable node", "web: 1/4 updated, 3/4 running, converging (web.2: no suitable node)")]
+    [InlineData(
+        3,
+        1,
+        ServicePhase.Converging,
+        "web.2: no suitable node",
+        "web: 1/4 updated, 3/4 running, converging (web.2: no suitable node)"
+    )]
     [InlineData(2, 0, ServicePhase.Paused, "the update failed (x)", "web: 0/4 updated, 2/4 running, paused: the update failed (x)")]
     [InlineData(4, 4, ServicePhase.RolledBack, "the update failed (x)", "web: 4/4 running, rolled back: the update failed (x)")]
     [InlineData(0, 0, ServicePhase.Stopped, "web.1 failed", "web: 0/4 running, stopped: web.1 failed")]
@@ -19,7 +25,13 @@ public sealed class WaitLineTests
     [Theory]
     [InlineData(2, 1, ServicePhase.Converging, "", "import: 1/4 completed, 2 running, converging")]
     [InlineData(0, 4, ServicePhase.Converged, "", "import: 4/4 completed, 0 running")]
-    [InlineData(0, 0, ServicePhase.Converged, "the first run has not started", "import: 0/4 completed, 0 running, the first run has not started")]
+    [InlineData(
+        0,
+        0,
+        ServicePhase.Converged,
+        "the first run has not started",
+        "import: 0/4 completed, 0 running, the first run has not started"
+    )]
     [InlineData(0, 3, ServicePhase.Stopped, "import.2 failed", "import: 3/4 completed, 0 running, stopped: import.2 failed")]
     public void Line_Job_SaysHowManyHaveCompleted(int running, int completed, ServicePhase phase, string reason, string line)
     {

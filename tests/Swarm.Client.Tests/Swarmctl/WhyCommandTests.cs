@@ -23,7 +23,10 @@ public sealed class WhyCommandTests
         string output = (await manager.CtlAsync("service", "why", "web")).Succeeded().Output;
 
         Assert.StartsWith(
-            "web: 2 of 4 tasks are running.\n\nweb.1 and web.2 have no problems.\n\nweb.3 waits, because ", output, StringComparison.Ordinal);
+            "web: 2 of 4 tasks are running.\n\nweb.1 and web.2 have no problems.\n\nweb.3 waits, because ",
+            output,
+            StringComparison.Ordinal
+        );
         Assert.EndsWith(
             """
             :
@@ -33,7 +36,8 @@ public sealed class WhyCommandTests
 
             """,
             output,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         string all = (await manager.CtlAsync("service", "why", "web", "--all")).Succeeded().Output;
         Assert.Contains("\nweb.1 runs on node-1", all, StringComparison.Ordinal);
         Assert.Contains("\nweb.4 waits", all, StringComparison.Ordinal);
@@ -64,10 +68,13 @@ public sealed class WhyCommandTests
             What to do: Read the output of the task with "swarmctl task logs t2".
 
             """,
-            (await manager.CtlAsync("task", "why", "t1")).Succeeded().Output);
+            (await manager.CtlAsync("task", "why", "t1")).Succeeded().Output
+        );
         const string Template = "{{.Condition}} {{range .EarlierTasks}}{{.End}}{{end}}";
         Assert.Equal(
-            "STARTING failed on node-1: exit 3\n", (await manager.CtlAsync("task", "why", "t1", "--format", Template)).Succeeded().Output);
+            "STARTING failed on node-1: exit 3\n",
+            (await manager.CtlAsync("task", "why", "t1", "--format", Template)).Succeeded().Output
+        );
         string json = (await manager.CtlAsync("service", "why", "web", "--output", "json")).Succeeded().Output;
         Assert.Contains("\"condition\": \"STARTING\"", json, StringComparison.Ordinal);
     }

@@ -11,12 +11,24 @@ public sealed class SpecDifferenceTests
     public void Changes_OfCommonSettings_AreReadable()
     {
         ServiceSpec before = Swarm.Specs.ServiceBuilder.Replicated("web").Image("web:1");
-        ServiceSpec after = Swarm.Specs.ServiceBuilder.From(before.Clone()).Label("a.b", "c").Limit(0.5, "512m").Publish(8080, 80)
+        ServiceSpec after = Swarm
+            .Specs.ServiceBuilder.From(before.Clone())
+            .Label("a.b", "c")
+            .Limit(0.5, "512m")
+            .Publish(8080, 80)
             .Container(static c => c.Env("A", "1").Hostname("web"));
 
         Assert.Equal(
-            ["environment variable: A=1", "hostname: web", "label a.b: c", "memory limit: 512 MiB", "port: 8080:80/tcp", "processor limit: 0.5"],
-            SpecDifference.Between(before, after).Select(static c => $"{c.Name}: {c.After}").Order(StringComparer.Ordinal));
+            [
+                "environment variable: A=1",
+                "hostname: web",
+                "label a.b: c",
+                "memory limit: 512 MiB",
+                "port: 8080:80/tcp",
+                "processor limit: 0.5",
+            ],
+            SpecDifference.Between(before, after).Select(static c => $"{c.Name}: {c.After}").Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -44,24 +56,26 @@ public sealed class SpecDifferenceTests
                 new SpecChange("replicated.replicas", "2", "5"),
                 new SpecChange("update.delay", null, "1.5s"),
             ],
-            SpecDifference.Between(before, after));
+            SpecDifference.Between(before, after)
+        );
     }
 
     [Fact]
     public void Between_Processes_ComparesTheirPayloads()
     {
-        ServiceSpec before = TestObjects.Spec("web"), after = TestObjects.Spec("web");
+        ServiceSpec before = TestObjects.Spec("web"),
+            after = TestObjects.Spec("web");
         before.Task = TestObjects.Process("/bin/old");
         after.Task = TestObjects.Process("/bin/new");
 
-        Assert.Equal(
-            [new SpecChange("task.generic.payload.command", "/bin/old", "/bin/new")], SpecDifference.Between(before, after));
+        Assert.Equal([new SpecChange("task.generic.payload.command", "/bin/old", "/bin/new")], SpecDifference.Between(before, after));
     }
 
     [Fact]
     public void Between_ScaledToZero_ShowsBothNumbers()
     {
-        ServiceSpec one = TestObjects.Spec("web", replicas: 1), none = TestObjects.Spec("web", replicas: 0);
+        ServiceSpec one = TestObjects.Spec("web", replicas: 1),
+            none = TestObjects.Spec("web", replicas: 0);
 
         Assert.Equal([new SpecChange("replicated.replicas", "1", "0")], SpecDifference.Between(one, none));
         Assert.Equal([new SpecChange("replicated.replicas", "0", "1")], SpecDifference.Between(none, one));
@@ -86,25 +100,35 @@ public sealed class SpecDifferenceTests
                 new SpecChange("task.container.secrets[key]", "key", "key:tls"),
                 new SpecChange("task.configs[site]", "site", "site.v2"),
             ],
-            SpecDifference.Between(before, after, names));
+            SpecDifference.Between(before, after, names)
+        );
         Assert.Contains(new SpecChange("task.configs[4]", null, "4"), SpecDifference.Between(before, after));
     }
 
     [Fact]
     public void Between_OtherMode_IsADifference()
     {
-        ServiceSpec before = TestObjects.Spec("web", replicas: 1), after = TestObjects.Spec("web");
+        ServiceSpec before = TestObjects.Spec("web", replicas: 1),
+            after = TestObjects.Spec("web");
         after.Global = new GlobalService();
 
         Assert.Equal(
             [new SpecChange("replicated.replicas", "1", null), new SpecChange("global", null, "set")],
-            SpecDifference.Between(before, after));
+            SpecDifference.Between(before, after)
+        );
     }
 
-    private static SecretReference CreateReference(string name, string id) => new()
-    {
-        SecretId = id,
-        SecretName = name,
-        File = new FileTarget { Name = name.Split('.')[0], Uid = "0", Gid = "0", Mode = FileReference.DefaultMode },
-    };
+    private static SecretReference CreateReference(string name, string id) =>
+        new()
+        {
+            SecretId = id,
+            SecretName = name,
+            File = new FileTarget
+            {
+                Name = name.Split('.')[0],
+                Uid = "0",
+                Gid = "0",
+                Mode = FileReference.DefaultMode,
+            },
+        };
 }

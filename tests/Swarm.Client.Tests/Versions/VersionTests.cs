@@ -15,10 +15,13 @@ public sealed class VersionTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         SecretOperations secrets = manager.Client.Secrets;
-        await secrets.CreateAsync(new SecretSpec
-        {
-            Annotations = new Annotations { Name = "password", Labels = { ["tier"] = "front" } }, Data = Bytes("1"),
-        });
+        await secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "password", Labels = { ["tier"] = "front" } },
+                Data = Bytes("1"),
+            }
+        );
 
         Secret second = await secrets.CreateVersionAsync("password", Bytes("2"));
         Secret third = await secrets.CreateVersionAsync(second.Id, Bytes("3"));
@@ -34,8 +37,9 @@ public sealed class VersionTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => manager.Client.Configs.CreateVersionAsync("nope", Bytes("1")));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            manager.Client.Configs.CreateVersionAsync("nope", Bytes("1"))
+        );
 
         Assert.Equal("config nope not found", error.Message);
     }
@@ -45,7 +49,13 @@ public sealed class VersionTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ConfigOperations configs = manager.Client.Configs;
-        Config first = await configs.CreateAsync(new ConfigSpec { Annotations = new Annotations { Name = "site" }, Data = Bytes("1") });
+        Config first = await configs.CreateAsync(
+            new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "site" },
+                Data = Bytes("1"),
+            }
+        );
         Config second = await configs.CreateVersionAsync("site", Bytes("2"));
         Config third = await configs.CreateVersionAsync("site", Bytes("3"));
 
@@ -77,16 +87,29 @@ public sealed class VersionTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         Config config = await manager.Client.Configs.CreateAsync(
-            new ConfigSpec { Annotations = new Annotations { Name = "account" }, Data = Bytes("{}") });
+            new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "account" },
+                Data = Bytes("{}"),
+            }
+        );
 
         ServiceHandle web = await manager.Client.Services.CreateAsync(
-            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Security("credentialspec=config://account")));
+            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Security("credentialspec=config://account"))
+        );
         web = await manager.Client.Services.UpdateAsync(web.Id, static spec => spec.Task.ForceUpdate++);
 
         ContainerSpec container = web.Spec.Task.Container;
         Assert.Equal(config.Id, container.Privileges.CredentialSpec.Config);
         Assert.Equal(
-            new ConfigReference { ConfigId = config.Id, ConfigName = "account", Runtime = new RuntimeTarget() }, Assert.Single(container.Configs));
+            new ConfigReference
+            {
+                ConfigId = config.Id,
+                ConfigName = "account",
+                Runtime = new RuntimeTarget(),
+            },
+            Assert.Single(container.Configs)
+        );
     }
 
     [Fact]
@@ -94,10 +117,17 @@ public sealed class VersionTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         SecretOperations secrets = manager.Client.Secrets;
-        await secrets.CreateAsync(new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = Bytes("1") });
+        await secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "password" },
+                Data = Bytes("1"),
+            }
+        );
         await secrets.CreateVersionAsync("password", Bytes("2"));
         await manager.Client.Services.CreateAsync(
-            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Secret("password", "password")).FollowSecret("password"));
+            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Secret("password", "password")).FollowSecret("password")
+        );
         await secrets.CreateVersionAsync("password", Bytes("3"));
         await secrets.CreateVersionAsync("password", Bytes("4"));
 
@@ -114,6 +144,14 @@ public sealed class VersionTests
         [.. (await manager.Client.Secrets.ListVersionsAsync(reference)).Select(static s => s.Spec.Annotations.Name)];
 
     private static async Task<string> ConfigOfNewServiceAsync(TestManager manager, string name, string config) =>
-        (await manager.Client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("web:1").Container(c => c.Config(config, "/site"))))
-            .Spec.Task.Container.Configs[0].ConfigId;
+        (
+            await manager.Client.Services.CreateAsync(
+                ServiceBuilder.Replicated(name).Image("web:1").Container(c => c.Config(config, "/site"))
+            )
+        )
+            .Spec
+            .Task
+            .Container
+            .Configs[0]
+            .ConfigId;
 }

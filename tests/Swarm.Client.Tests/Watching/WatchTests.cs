@@ -56,7 +56,8 @@ public sealed class WatchTests
 
         var options = new ObjectWatchOptions { IncludeExisting = false };
         await using var changes = new ChangeList<Service>(
-            manager.Client.Services.WatchAsync(options: options, cancellationToken: Cancellation));
+            manager.Client.Services.WatchAsync(options: options, cancellationToken: Cancellation)
+        );
         Task<string> next = changes.NextAsync();
 
         await manager.CreateServicesUntilAsync(() => next.IsCompleted);
@@ -79,7 +80,8 @@ public sealed class WatchTests
         int seen = 0;
         var options = new ObjectWatchOptions { ExistingReported = () => reported.SetResult(seen) };
         await using var changes = new ChangeList<Config>(
-            manager.Client.Configs.WatchAsync(options: options, cancellationToken: Cancellation));
+            manager.Client.Configs.WatchAsync(options: options, cancellationToken: Cancellation)
+        );
         while (seen < existing)
         {
             Assert.StartsWith("Existing old-", await changes.NextAsync(), StringComparison.Ordinal);
@@ -153,7 +155,8 @@ public sealed class WatchTests
         await manager.PutAsync(TestObjects.Task("c", other, node: "n1"));
 
         await using var changes = new ChangeList<ClusterTask>(
-            manager.Client.Tasks.WatchAsync(service: "web", node: "node-1", cancellationToken: Cancellation));
+            manager.Client.Tasks.WatchAsync(service: "web", node: "node-1", cancellationToken: Cancellation)
+        );
         Assert.Equal("Existing a", await changes.NextAsync());
         await manager.PutAsync(TestObjects.Task("d", other, node: "n1"));
         await manager.PutAsync(TestObjects.Task("e", web, node: "n1"));
@@ -166,7 +169,8 @@ public sealed class WatchTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await using var changes = new ChangeList<Config>(
-            manager.Client.Configs.WatchAsync(namePrefix: "app-", cancellationToken: Cancellation));
+            manager.Client.Configs.WatchAsync(namePrefix: "app-", cancellationToken: Cancellation)
+        );
         Task<string> next = changes.NextAsync();
 
         await manager.Client.Configs.CreateAsync(Config("APP-2"), Cancellation);
@@ -192,7 +196,9 @@ public sealed class WatchTests
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Configs.CreateAsync(Config("c"), Cancellation);
         var client = new SwarmClient(
-            manager.Invoker.Intercept(new SingleStreamInterceptor()).Intercept(new InterruptingInterceptor(1)), manager.Time);
+            manager.Invoker.Intercept(new SingleStreamInterceptor()).Intercept(new InterruptingInterceptor(1)),
+            manager.Time
+        );
         var options = new ObjectWatchOptions { ReconnectTimeout = TimeSpan.FromTicks(1) };
         await using var changes = new ChangeList<Config>(client.Configs.WatchAsync(options: options, cancellationToken: Cancellation));
         Assert.Equal("Existing c", await changes.NextAsync());
@@ -216,7 +222,11 @@ public sealed class WatchTests
     }
 
     private static ConfigSpec Config(string name) =>
-        new() { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8("x") };
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Data = ByteString.CopyFromUtf8("x"),
+        };
 
     private static async Task FailsAsync<T>(string text, IAsyncEnumerable<ObjectChange<T>> watch)
         where T : class, IStoreObject
@@ -233,7 +243,9 @@ public sealed class WatchTests
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
             TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation) => _streams++ == 0
+            AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
+        ) =>
+            _streams++ == 0
                 ? continuation(request, context)
                 : throw new RpcException(new Status(StatusCode.Unavailable, "no manager is reachable"));
     }

@@ -12,19 +12,21 @@ namespace Swarm.Client.Tests.Watching;
 public sealed class WatchedObjectsTests
 {
     [Fact]
-    public void Changes_WithAnyInterruption_LeadToTheStoredObjects_AndNothingRepeats() => Gen.ULong.Sample(
-        static seed =>
-        {
-            var run = new Run(seed);
-            run.List();
-            for (int i = 0; i < 60; i++)
+    public void Changes_WithAnyInterruption_LeadToTheStoredObjects_AndNothingRepeats() =>
+        Gen.ULong.Sample(
+            static seed =>
             {
-                run.Step();
-            }
+                var run = new Run(seed);
+                run.List();
+                for (int i = 0; i < 60; i++)
+                {
+                    run.Step();
+                }
 
-            run.Finish();
-        },
-        iter: 2_000);
+                run.Finish();
+            },
+            iter: 2_000
+        );
 
     [Fact]
     public void Apply_TwoUpdatesInOneEntry_ReportsBoth()
@@ -41,7 +43,11 @@ public sealed class WatchedObjectsTests
     }
 
     private static Config At(ulong version, string id = "c") =>
-        new() { Id = id, Meta = new Meta { Version = new ObjectVersion { Index = version } } };
+        new()
+        {
+            Id = id,
+            Meta = new Meta { Version = new ObjectVersion { Index = version } },
+        };
 
     private sealed class Run(ulong seed)
     {

@@ -15,7 +15,8 @@ public sealed class LabelReaderTests
             (GatewayLabels.Port, "http"),
             (GatewayLabels.Protocol, "h2c"),
             (GatewayLabels.StripPath, "True"),
-            (GatewayLabels.Sticky, "true"));
+            (GatewayLabels.Sticky, "true")
+        );
 
         Assert.True(LabelReader.TryRead(service, out PublishedService? published, out _));
 
@@ -82,7 +83,11 @@ public sealed class LabelReaderTests
 
     private static Service With(params (string Name, string Value)[] labels)
     {
-        var service = new Service { Id = "s1", Spec = new ServiceSpec { Annotations = new Annotations { Name = "web" } } };
+        var service = new Service
+        {
+            Id = "s1",
+            Spec = new ServiceSpec { Annotations = new Annotations { Name = "web" } },
+        };
         foreach ((string name, string value) in labels)
         {
             service.Spec.Annotations.Labels[name] = value;

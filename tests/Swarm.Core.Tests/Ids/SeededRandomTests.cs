@@ -16,14 +16,18 @@ public sealed class SeededRandomTests
     }
 
     [Fact]
-    public void Next_StaysBelowTheBound() => Gen.Select(Gen.ULong, Gen.Int[1, int.MaxValue]).Sample((seed, bound) =>
-    {
-        var random = new SeededRandom(seed);
-        for (int i = 0; i < 50; i++)
-        {
-            Assert.InRange(random.Next(bound), 0, bound - 1);
-        }
-    });
+    public void Next_StaysBelowTheBound() =>
+        Gen.Select(Gen.ULong, Gen.Int[1, int.MaxValue])
+            .Sample(
+                (seed, bound) =>
+                {
+                    var random = new SeededRandom(seed);
+                    for (int i = 0; i < 50; i++)
+                    {
+                        Assert.InRange(random.Next(bound), 0, bound - 1);
+                    }
+                }
+            );
 
     [Fact]
     public void Next_IsEven()
@@ -43,12 +47,16 @@ public sealed class SeededRandomTests
     public void Next_BoundZero_IsRejected() => Assert.Throws<ArgumentOutOfRangeException>(() => new SeededRandom(1).Next(0));
 
     [Fact]
-    public void NextTimeSpan_StaysBetweenItsBounds() => Gen.Select(Gen.ULong, Gen.Int[0, 1000], Gen.Int[0, 1000]).Sample((seed, min, more) =>
-    {
-        TimeSpan from = TimeSpan.FromMilliseconds(min);
-        TimeSpan to = from + TimeSpan.FromMilliseconds(more);
-        Assert.InRange(new SeededRandom(seed).NextTimeSpan(from, to), from, to);
-    });
+    public void NextTimeSpan_StaysBetweenItsBounds() =>
+        Gen.Select(Gen.ULong, Gen.Int[0, 1000], Gen.Int[0, 1000])
+            .Sample(
+                (seed, min, more) =>
+                {
+                    TimeSpan from = TimeSpan.FromMilliseconds(min);
+                    TimeSpan to = from + TimeSpan.FromMilliseconds(more);
+                    Assert.InRange(new SeededRandom(seed).NextTimeSpan(from, to), from, to);
+                }
+            );
 
     [Fact]
     public void Streams_OfPairs_HaveNothingInCommon()

@@ -23,12 +23,15 @@ public sealed class SwarmIdTests
     }
 
     [Fact]
-    public void Format_AnyBytes_IsAnId() => Gen.Byte.Array[17].Sample(bytes =>
-    {
-        string id = SwarmId.Format(bytes);
-        Assert.Equal(SwarmId.Length, id.Length);
-        Assert.True(SwarmId.IsValid(id));
-    });
+    public void Format_AnyBytes_IsAnId() =>
+        Gen
+            .Byte.Array[17]
+            .Sample(bytes =>
+            {
+                string id = SwarmId.Format(bytes);
+                Assert.Equal(SwarmId.Length, id.Length);
+                Assert.True(SwarmId.IsValid(id));
+            });
 
     [Theory]
     [InlineData(0ul, "00000000")]
@@ -90,8 +93,9 @@ public sealed class SwarmIdTests
         {
             byte[] bytes = new byte[length];
             random.NextBytes(bytes);
-            BigInteger read = Base36.Format(bytes, 1).Aggregate(
-                BigInteger.Zero, static (n, c) => (n * 36) + (char.IsAsciiDigit(c) ? c - '0' : c - 'a' + 10));
+            BigInteger read = Base36
+                .Format(bytes, 1)
+                .Aggregate(BigInteger.Zero, static (n, c) => (n * 36) + (char.IsAsciiDigit(c) ? c - '0' : c - 'a' + 10));
             Assert.Equal(new BigInteger(bytes, isUnsigned: true, isBigEndian: true), read);
         }
     }

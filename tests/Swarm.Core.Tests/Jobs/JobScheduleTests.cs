@@ -22,7 +22,8 @@ public sealed class JobScheduleTests
         Assert.Equal(Time(next), schedule.GetNext(Time(after)));
         Assert.Equal(
             (expression, zone, JobOverlap.Wait, TimeSpan.FromSeconds(90)),
-            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline));
+            (schedule.Expression, schedule.TimeZone.Id, schedule.Overlap, schedule.Deadline)
+        );
     }
 
     [Theory]
@@ -86,5 +87,10 @@ public sealed class JobScheduleTests
 
     private static DateTimeOffset Time(string text) => DateTimeOffset.Parse(text, CultureInfo.InvariantCulture);
 
-    private static ServiceSpec Job() => new() { Annotations = new Annotations { Name = "report" }, GlobalJob = new GlobalJob() };
+    private static ServiceSpec Job() =>
+        new()
+        {
+            Annotations = new Annotations { Name = "report" },
+            GlobalJob = new GlobalJob(),
+        };
 }

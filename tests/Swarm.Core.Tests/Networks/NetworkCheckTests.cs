@@ -25,6 +25,8 @@ public sealed class NetworkCheckTests
         NetworkCheckResult? result = NetworkCheckResult.TryParse("address 10.0.1.5 1400 larger packets are lost");
 
         Assert.Equal(
-            new NetworkCheckResult(new NetworkCheck(NetworkCheckKind.Address, "10.0.1.5"), "1400", "larger packets are lost"), result);
+            new NetworkCheckResult(new NetworkCheck(NetworkCheckKind.Address, "10.0.1.5"), "1400", "larger packets are lost"),
+            result
+        );
     }
 }

@@ -12,11 +12,21 @@ public sealed class LastDescriptionTests
     {
         Hostname = "old",
         Platform = new Platform { Os = "linux", Architecture = "x86_64" },
-        Resources = new Resources { NanoCpus = 4, MemoryBytes = 8, Generic = { Count("gpu", 2), Count("disk", 3) } },
+        Resources = new Resources
+        {
+            NanoCpus = 4,
+            MemoryBytes = 8,
+            Generic = { Count("gpu", 2), Count("disk", 3) },
+        },
         Engine = new EngineDescription
         {
             EngineVersion = "28.5",
-            Labels = { ["zone"] = "a", [NodeProblems.Label] = "disk full", [DataPath.AddressLabel] = "10.0.0.1" },
+            Labels =
+            {
+                ["zone"] = "a",
+                [NodeProblems.Label] = "disk full",
+                [DataPath.AddressLabel] = "10.0.0.1",
+            },
             Plugins = { Docker, Process, NetworkDrivers.Describe("overlay"), NetworkDrivers.Describe("macvlan") },
         },
     };
@@ -35,10 +45,16 @@ public sealed class LastDescriptionTests
         NodeDescription result = now.Complete(Last);
 
         Assert.Equal(copy, now);
-        Assert.Equal(("new", Last.Platform, 4, 8), (result.Hostname, result.Platform, result.Resources.NanoCpus, result.Resources.MemoryBytes));
+        Assert.Equal(
+            ("new", Last.Platform, 4, 8),
+            (result.Hostname, result.Platform, result.Resources.NanoCpus, result.Resources.MemoryBytes)
+        );
         Assert.Equal([Count("gpu", 1), Count("disk", 3)], result.Resources.Generic);
         Assert.Equal("28.5", result.Engine.EngineVersion);
-        Assert.Equal(["swarm.ext.v1.data-path-address=10.0.0.1", "zone=b"], result.Engine.Labels.Select(static l => $"{l.Key}={l.Value}").Order());
+        Assert.Equal(
+            ["swarm.ext.v1.data-path-address=10.0.0.1", "zone=b"],
+            result.Engine.Labels.Select(static l => $"{l.Key}={l.Value}").Order()
+        );
         Assert.Equal([Docker, NetworkDrivers.Describe("overlay"), NetworkDrivers.Describe("macvlan")], result.Engine.Plugins);
     }
 
@@ -53,5 +69,8 @@ public sealed class LastDescriptionTests
     }
 
     private static GenericResource Count(string kind, long value) =>
-        new() { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = value } };
+        new()
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = value },
+        };
 }

@@ -18,7 +18,9 @@ public sealed class NetworkDriversTests
     public void HasNetworkDriver_OtherTypeOrName_IsFalse()
     {
         Node node = NodeWith(
-            new PluginDescription { Type = "Volume", Name = "overlay" }, new PluginDescription { Type = "Network", Name = "host" });
+            new PluginDescription { Type = "Volume", Name = "overlay" },
+            new PluginDescription { Type = "Network", Name = "host" }
+        );
 
         Assert.False(node.HasNetworkDriver(NetworkObjects.Overlay));
         Assert.True(node.HasNetworkDriver(NetworkObjects.Host));

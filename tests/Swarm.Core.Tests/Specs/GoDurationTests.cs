@@ -45,6 +45,7 @@ public sealed class GoDurationTests
         Assert.Equal(text, GoDuration.Format(TimeSpan.FromMilliseconds(milliseconds)));
 
     [Fact]
-    public void Format_ThenParse_GivesTheSame() => Gen.Long[-922_337_203_685_477_580, 922_337_203_685_477_580].Sample(ticks =>
-        GoDuration.TryParse(GoDuration.Format(TimeSpan.FromTicks(ticks)), out TimeSpan back) && back.Ticks == ticks);
+    public void Format_ThenParse_GivesTheSame() =>
+        Gen.Long[-922_337_203_685_477_580, 922_337_203_685_477_580]
+            .Sample(ticks => GoDuration.TryParse(GoDuration.Format(TimeSpan.FromTicks(ticks)), out TimeSpan back) && back.Ticks == ticks);
 }

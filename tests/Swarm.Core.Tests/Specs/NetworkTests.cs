@@ -14,13 +14,20 @@ public sealed class NetworkTests
         NetworkSpec spec = NetworkBuilder.Overlay("back");
 
         Assert.Equal(
-            new NetworkSpec { Annotations = new Annotations { Name = "back" }, DriverConfig = new Driver { Name = "overlay" } }, spec);
+            new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "back" },
+                DriverConfig = new Driver { Name = "overlay" },
+            },
+            spec
+        );
     }
 
     [Fact]
     public void Overlay_WithAllSettings_HasThem()
     {
-        NetworkSpec spec = NetworkBuilder.Overlay("back")
+        NetworkSpec spec = NetworkBuilder
+            .Overlay("back")
             .Subnet("10.5.0.0/24", gateway: "10.5.0.254", range: "10.5.0.128/25")
             .Subnet("fd00:5::/64")
             .Internal()
@@ -35,7 +42,8 @@ public sealed class NetworkTests
                 Annotations = new Annotations { Name = "back", Labels = { ["tier"] = "data" } },
                 DriverConfig = new Driver
                 {
-                    Name = "overlay", Options = { ["encrypted"] = "", ["com.docker.network.driver.mtu"] = "1400" },
+                    Name = "overlay",
+                    Options = { ["encrypted"] = "", ["com.docker.network.driver.mtu"] = "1400" },
                 },
                 Internal = true,
                 Attachable = true,
@@ -46,13 +54,17 @@ public sealed class NetworkTests
                     {
                         new IPAMConfig
                         {
-                            Family = AddressFamily.Ipv4, Subnet = "10.5.0.0/24", Gateway = "10.5.0.254", Range = "10.5.0.128/25",
+                            Family = AddressFamily.Ipv4,
+                            Subnet = "10.5.0.0/24",
+                            Gateway = "10.5.0.254",
+                            Range = "10.5.0.128/25",
                         },
                         new IPAMConfig { Family = AddressFamily.Ipv6, Subnet = "fd00:5::/64" },
                     },
                 },
             },
-            spec);
+            spec
+        );
     }
 
     [Fact]
@@ -67,9 +79,14 @@ public sealed class NetworkTests
     public void Build_InvalidSetting_IsRejectedWithItsRule()
     {
         Assert.Equal(SpecRules.NameForm.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a b").Build()).Reason);
-        Assert.Equal(SpecRules.NetworkMtu.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Mtu(100).Build()).Reason);
         Assert.Equal(
-            SpecRules.NetworkSubnet.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Subnet("10.5.0.0").Build()).Reason);
+            SpecRules.NetworkMtu.Id,
+            Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Mtu(100).Build()).Reason
+        );
+        Assert.Equal(
+            SpecRules.NetworkSubnet.Id,
+            Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Subnet("10.5.0.0").Build()).Reason
+        );
     }
 
     [Fact]
@@ -89,13 +106,15 @@ public sealed class NetworkTests
     [InlineData("back,front", "back[] front[]")]
     [InlineData("back,alias=db,alias=store,front", "back[db store] front[]")]
     [InlineData("name=back,alias=db", "back[db]")]
-    public void Parse_Networks_HaveTheirAliases(string text, string networks) => Assert.Equal(
-        networks, string.Join(' ', NetworkText.Parse(text).Select(static n => $"{n.Target}[{string.Join(' ', n.Aliases)}]")));
+    public void Parse_Networks_HaveTheirAliases(string text, string networks) =>
+        Assert.Equal(networks, string.Join(' ', NetworkText.Parse(text).Select(static n => $"{n.Target}[{string.Join(' ', n.Aliases)}]")));
 
     [Fact]
-    public void Parse_DriverOption_BelongsToItsNetwork() => Assert.Equal(
-        new NetworkAttachmentConfig { Target = "back", DriverAttachmentOpts = { ["priority"] = "1" } },
-        Assert.Single(NetworkText.Parse("back,driver-opt=priority=1")));
+    public void Parse_DriverOption_BelongsToItsNetwork() =>
+        Assert.Equal(
+            new NetworkAttachmentConfig { Target = "back", DriverAttachmentOpts = { ["priority"] = "1" } },
+            Assert.Single(NetworkText.Parse("back,driver-opt=priority=1"))
+        );
 
     [Theory]
     [InlineData("")]

@@ -24,12 +24,27 @@ public sealed class PublishTextTests
     [InlineData("published=30000,target=80,protocol=TCP,mode=host", 30000, 80, Protocol.Tcp, PublishMode.Host, false, null)]
     [InlineData("target=80,address=10.0.0.5,local=true", 0, 80, Protocol.Tcp, PublishMode.Ingress, true, "10.0.0.5")]
     public void Parse_OnePort_HasItsOptions(
-        string text, uint published, uint target, Protocol protocol, PublishMode mode, bool isLocal, string? address)
+        string text,
+        uint published,
+        uint target,
+        Protocol protocol,
+        PublishMode mode,
+        bool isLocal,
+        string? address
+    )
     {
         PortPublication port = Assert.Single(PublishText.Parse(text));
 
         Assert.Equal(
-            new PortConfig { PublishedPort = published, TargetPort = target, Protocol = protocol, PublishMode = mode }, port.Port);
+            new PortConfig
+            {
+                PublishedPort = published,
+                TargetPort = target,
+                Protocol = protocol,
+                PublishMode = mode,
+            },
+            port.Port
+        );
         Assert.Equal(new PublishOptions(isLocal, address is null ? null : IPAddress.Parse(address)), port.Options);
     }
 
@@ -37,8 +52,8 @@ public sealed class PublishTextTests
     [InlineData("30000-30002:80-82", "30000:80 30001:81 30002:82")]
     [InlineData("30000-30001:80", "30000:80 30001:80")]
     [InlineData("80-81", "0:80 0:81")]
-    public void Parse_Range_GivesOnePortForEachNumber(string text, string ports) => Assert.Equal(
-        ports, string.Join(' ', PublishText.Parse(text).Select(static p => $"{p.Port.PublishedPort}:{p.Port.TargetPort}")));
+    public void Parse_Range_GivesOnePortForEachNumber(string text, string ports) =>
+        Assert.Equal(ports, string.Join(' ', PublishText.Parse(text).Select(static p => $"{p.Port.PublishedPort}:{p.Port.TargetPort}")));
 
     [Theory]
     [InlineData("")]
@@ -83,15 +98,19 @@ public sealed class PublishTextTests
     [Fact]
     public void ReplaceIn_SamePublishedPort_ReplacesOnlyThisPort()
     {
-        ServiceSpec spec = ServiceBuilder.Replicated("web")
+        ServiceSpec spec = ServiceBuilder
+            .Replicated("web")
             .Image("nginx")
-            .Publish("30000:80,local=true").Publish("30001:81").Publish("30000:53/udp");
+            .Publish("30000:80,local=true")
+            .Publish("30001:81")
+            .Publish("30000:53/udp");
 
         PublishText.Parse("30000:8080")[0].ReplaceIn(spec);
 
         Assert.Equal(
             [(30001u, 81u, Protocol.Tcp), (30000u, 53u, Protocol.Udp), (30000u, 8080u, Protocol.Tcp)],
-            spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort, p.Protocol)));
+            spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort, p.Protocol))
+        );
         Assert.Empty(spec.Annotations.Labels);
     }
 

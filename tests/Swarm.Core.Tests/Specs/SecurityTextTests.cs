@@ -29,10 +29,16 @@ public sealed class SecurityTextTests
     public void Apply_SeveralOptions_AreCombined()
     {
         var spec = new ContainerSpec();
-        foreach (string text in new[]
-        {
-            "no-new-privileges:true", """seccomp={"defaultAction":"SCMP_ACT_ALLOW"}""", "label=user:u", "label=level:s0", "credentialspec=file://a.json",
-        })
+        foreach (
+            string text in new[]
+            {
+                "no-new-privileges:true",
+                """seccomp={"defaultAction":"SCMP_ACT_ALLOW"}""",
+                "label=user:u",
+                "label=level:s0",
+                "credentialspec=file://a.json",
+            }
+        )
         {
             SecurityText.Apply(spec, text);
         }
@@ -40,8 +46,13 @@ public sealed class SecurityTextTests
         Privileges privileges = spec.Privileges;
         Assert.True(privileges.NoNewPrivileges);
         Assert.Equal(
-            (SeccompMode.Custom, """{"defaultAction":"SCMP_ACT_ALLOW"}"""), (privileges.Seccomp.Mode, privileges.Seccomp.Profile.ToStringUtf8()));
-        Assert.Equal(("u", "s0", "a.json"), (privileges.SelinuxContext.User, privileges.SelinuxContext.Level, privileges.CredentialSpec.File));
+            (SeccompMode.Custom, """{"defaultAction":"SCMP_ACT_ALLOW"}"""),
+            (privileges.Seccomp.Mode, privileges.Seccomp.Profile.ToStringUtf8())
+        );
+        Assert.Equal(
+            ("u", "s0", "a.json"),
+            (privileges.SelinuxContext.User, privileges.SelinuxContext.Level, privileges.CredentialSpec.File)
+        );
     }
 
     [Fact]
@@ -63,13 +74,21 @@ public sealed class SecurityTextTests
     [InlineData("label=type:")]
     [InlineData("credentialspec=a.json")]
     [InlineData("no-new-privileges=maybe")]
-    public void Apply_UnknownOption_IsRejected(string text) => Assert.Equal(
-        TextRules.SecurityOption.Id, Assert.Throws<SwarmException>(() => SecurityText.Apply(new ContainerSpec(), text)).Reason);
+    public void Apply_UnknownOption_IsRejected(string text) =>
+        Assert.Equal(
+            TextRules.SecurityOption.Id,
+            Assert.Throws<SwarmException>(() => SecurityText.Apply(new ContainerSpec(), text)).Reason
+        );
 
     [Fact]
     public void RegistryCredentials_Encoded_AreDecoded()
     {
-        var credentials = new RegistryCredentials { Username = "ada", Password = "pässword?>", ServerAddress = "registry.example.com" };
+        var credentials = new RegistryCredentials
+        {
+            Username = "ada",
+            Password = "pässword?>",
+            ServerAddress = "registry.example.com",
+        };
 
         string text = credentials.Encode();
 
@@ -96,17 +115,21 @@ public sealed class SecurityTextTests
     [Fact]
     public void NodeResources_OfAllForms_AreParsed()
     {
-        IReadOnlyList<GenericResource> resources = NodeResourceText.Parse(["fuse=/dev/fuse, license=3", "gpu=nvidia.com/gpu=0,gpu=nvidia.com/gpu=1"]);
+        IReadOnlyList<GenericResource> resources = NodeResourceText.Parse([
+            "fuse=/dev/fuse, license=3",
+            "gpu=nvidia.com/gpu=0,gpu=nvidia.com/gpu=1",
+        ]);
 
         Assert.Equal(
             ["fuse=/dev/fuse", "gpu=nvidia.com/gpu=0", "gpu=nvidia.com/gpu=1"],
-            resources.Select(static r => r.NamedResourceSpec).OfType<NamedGenericResource>().Select(static r => $"{r.Kind}={r.Value}"));
+            resources.Select(static r => r.NamedResourceSpec).OfType<NamedGenericResource>().Select(static r => $"{r.Kind}={r.Value}")
+        );
         Assert.Equal(("license", 3L), (resources[1].DiscreteResourceSpec.Kind, resources[1].DiscreteResourceSpec.Value));
     }
 
     [Theory]
     [InlineData("gpu=GPU-1,gpu=GPU-1")]
     [InlineData("gpu=1,gpu=2")]
-    public void NodeResources_WithRepeatedValues_AreRejected(string text) => Assert.Equal(
-        TextRules.NodeResourceMixed.Id, Assert.Throws<SwarmException>(() => NodeResourceText.Parse([text])).Reason);
+    public void NodeResources_WithRepeatedValues_AreRejected(string text) =>
+        Assert.Equal(TextRules.NodeResourceMixed.Id, Assert.Throws<SwarmException>(() => NodeResourceText.Parse([text])).Reason);
 }

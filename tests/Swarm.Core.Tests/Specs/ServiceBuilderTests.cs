@@ -14,7 +14,8 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Scaling_NullThrowsAtOnce_AndInvalidValuesThrowInBuild()
     {
-        ServiceBuilder range = Web().Replicas(3, 2), target = Web().Replicas(1, 2).ScaleOn("disk=5");
+        ServiceBuilder range = Web().Replicas(3, 2),
+            target = Web().Replicas(1, 2).ScaleOn("disk=5");
 
         Assert.Throws<ArgumentNullException>("targets", static () => Web().ScaleOn(null!));
         Assert.Throws<SwarmException>(() => range.Build());
@@ -36,10 +37,19 @@ public sealed class ServiceBuilderTests
                 Replicated = new ReplicatedService { Replicas = 3 },
                 Endpoint = new EndpointSpec
                 {
-                    Ports = { new PortConfig { PublishedPort = 30000, TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host } },
+                    Ports =
+                    {
+                        new PortConfig
+                        {
+                            PublishedPort = 30000,
+                            TargetPort = 80,
+                            PublishMode = PortConfig.Types.PublishMode.Host,
+                        },
+                    },
                 },
             },
-            spec);
+            spec
+        );
     }
 
     [Fact]
@@ -49,14 +59,19 @@ public sealed class ServiceBuilderTests
         Assert.NotNull(ServiceBuilder.GlobalJob("scan").Image("nginx").Build().GlobalJob);
         Assert.Equal(
             new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 },
-            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob);
+            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob
+        );
     }
 
     [Fact]
     public void Labels_OfJobsAndRestarts_AreSet()
     {
-        ServiceSpec job = ServiceBuilder.GlobalJob("scan").Image("nginx")
-            .Schedule("30 3 * * *", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1)).KeepRuns(7).StartAfter("database", "cache");
+        ServiceSpec job = ServiceBuilder
+            .GlobalJob("scan")
+            .Image("nginx")
+            .Schedule("30 3 * * *", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1))
+            .KeepRuns(7)
+            .StartAfter("database", "cache");
         JobSchedule schedule = JobSchedule.Find(job)!;
         Assert.Equal(("30 3 * * *", JobOverlap.Wait, 7), (schedule.Expression, schedule.Overlap, JobRuns.GetHistory(job.Annotations)));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
@@ -71,14 +86,26 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Container_Options_ReplaceThoseWithTheSameName()
     {
-        ContainerSpec container = ServiceBuilder.Replicated("web")
+        ContainerSpec container = ServiceBuilder
+            .Replicated("web")
             .Image("nginx")
-            .Container(c => c
-                .Command("/bin/sh", "-c").Arguments("true").User("1000:1000").StopGracePeriod(TimeSpan.FromSeconds(30))
-                .Env("A", "1").Env("AB", "2").Env("A", "3")
-                .Volume("old", "/data").Bind("/srv", "/data", readOnly: true).Mount("type=tmpfs,target=/tmp")
-                .Secret("password").Secret("password", "pw").Config("settings"))
-            .Build().Task.Container;
+            .Container(c =>
+                c.Command("/bin/sh", "-c")
+                    .Arguments("true")
+                    .User("1000:1000")
+                    .StopGracePeriod(TimeSpan.FromSeconds(30))
+                    .Env("A", "1")
+                    .Env("AB", "2")
+                    .Env("A", "3")
+                    .Volume("old", "/data")
+                    .Bind("/srv", "/data", readOnly: true)
+                    .Mount("type=tmpfs,target=/tmp")
+                    .Secret("password")
+                    .Secret("password", "pw")
+                    .Config("settings")
+            )
+            .Build()
+            .Task.Container;
 
         Assert.Equal(["/bin/sh", "-c"], container.Command);
         Assert.Equal(["true"], container.Args);
@@ -92,16 +119,26 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Process_AndWork_HaveTheirPayload()
     {
-        TaskSpec process = ServiceBuilder.Replicated("a")
+        TaskSpec process = ServiceBuilder
+            .Replicated("a")
             .Process("/bin/app", "--fast")
-            .Process(p => p
-                .Env("A", "1").Directory("/tmp").User("nobody").StopGracePeriod(TimeSpan.FromSeconds(3))
-                .Secret("s").Secret("s").Config("c"))
-            .Build().Task;
-        TaskSpec work = ServiceBuilder.Replicated("b")
+            .Process(p =>
+                p.Env("A", "1")
+                    .Directory("/tmp")
+                    .User("nobody")
+                    .StopGracePeriod(TimeSpan.FromSeconds(3))
+                    .Secret("s")
+                    .Secret("s")
+                    .Config("c")
+            )
+            .Build()
+            .Task;
+        TaskSpec work = ServiceBuilder
+            .Replicated("b")
             .Work("mailer", "x")
             .Work(w => w.Setting("Queue", "in").StopGracePeriod(TimeSpan.Zero).ClusterVolume("data"))
-            .Build().Task;
+            .Build()
+            .Task;
 
         Assert.Equal(RuntimeNames.Process, process.Generic.Kind);
         Assert.Equal(
@@ -114,15 +151,27 @@ public sealed class ServiceBuilderTests
                 User = "nobody",
                 StopGracePeriod = new Duration { Seconds = 3 },
             },
-            process.Generic.Payload.Unpack<ProcessSpec>());
+            process.Generic.Payload.Unpack<ProcessSpec>()
+        );
         Assert.Equal(
             [("s", ResourceType.Secret), ("c", ResourceType.Config)],
-            process.ResourceReferences.Select(static r => (r.ResourceId, r.ResourceType)));
+            process.ResourceReferences.Select(static r => (r.ResourceId, r.ResourceType))
+        );
         Assert.Equal(RuntimeNames.InProcess, work.Generic.Kind);
-        Assert.Equal(new ResourceReference { ResourceId = "data", ResourceType = ResourceType.Volume }, Assert.Single(work.ResourceReferences));
         Assert.Equal(
-            new InProcessSpec { Name = "mailer", Args = { "x" }, Settings = { ["Queue"] = "in" }, StopGracePeriod = new Duration() },
-            work.Generic.Payload.Unpack<InProcessSpec>());
+            new ResourceReference { ResourceId = "data", ResourceType = ResourceType.Volume },
+            Assert.Single(work.ResourceReferences)
+        );
+        Assert.Equal(
+            new InProcessSpec
+            {
+                Name = "mailer",
+                Args = { "x" },
+                Settings = { ["Queue"] = "in" },
+                StopGracePeriod = new Duration(),
+            },
+            work.Generic.Payload.Unpack<InProcessSpec>()
+        );
     }
 
     [Fact]
@@ -132,7 +181,13 @@ public sealed class ServiceBuilderTests
 
         ServiceSpec spec = ServiceBuilder.Replicated("site").Image("nginx").Runtime("folder", payload);
 
-        Assert.Equal(new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(payload) } }, spec.Task);
+        Assert.Equal(
+            new TaskSpec
+            {
+                Generic = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(payload) },
+            },
+            spec.Task
+        );
         SwarmException error = Assert.Throws<SwarmException>(() => ServiceBuilder.Replicated("site").Runtime("a", payload).Build());
         Assert.Equal(SpecRules.GenericKind.Id, error.Reason);
     }
@@ -140,11 +195,16 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Placement_AndPolicies_AreSet()
     {
-        ServiceSpec spec = ServiceBuilder.Replicated("web")
+        ServiceSpec spec = ServiceBuilder
+            .Replicated("web")
             .Image("nginx")
             .Label("tier", "front")
-            .Constraint("node.role==worker").SpreadOver("node.labels.zone").MaxReplicasPerNode(2)
-            .Reserve(cpus: 0.5, memory: "512m").Limit(memory: "1g").Limit(cpus: 2)
+            .Constraint("node.role==worker")
+            .SpreadOver("node.labels.zone")
+            .MaxReplicasPerNode(2)
+            .Reserve(cpus: 0.5, memory: "512m")
+            .Limit(memory: "1g")
+            .Limit(cpus: 2)
             .Network("backend")
             .RestartOnFailure(TimeSpan.FromSeconds(1), maxAttempts: 3)
             .Update(parallelism: 2, startFirst: true, rollBackOnFailure: true)
@@ -160,9 +220,12 @@ public sealed class ServiceBuilderTests
         Assert.Equal(
             new RestartPolicy
             {
-                Condition = RestartPolicy.Types.RestartCondition.OnFailure, Delay = new Duration { Seconds = 1 }, MaxAttempts = 3,
+                Condition = RestartPolicy.Types.RestartCondition.OnFailure,
+                Delay = new Duration { Seconds = 1 },
+                MaxAttempts = 3,
             },
-            spec.Task.Restart);
+            spec.Task.Restart
+        );
         Assert.Equal(
             new UpdateConfig
             {
@@ -170,7 +233,8 @@ public sealed class ServiceBuilderTests
                 Order = UpdateConfig.Types.UpdateOrder.StartFirst,
                 FailureAction = UpdateConfig.Types.FailureAction.Rollback,
             },
-            spec.Update);
+            spec.Update
+        );
         Assert.Equal(PortConfig.Types.Protocol.Udp, Assert.Single(spec.Endpoint.Ports).Protocol);
         Assert.Equal(RestartPolicy.Types.RestartCondition.None, ServiceBuilder.From(spec).NeverRestart().Build().Task.Restart.Condition);
         Assert.Equal(RestartPolicy.Types.RestartCondition.Any, ServiceBuilder.From(spec).RestartAlways().Build().Task.Restart.Condition);
@@ -179,20 +243,46 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Container_WithSystemSettings_HasThem()
     {
-        ServiceSpec service = ServiceBuilder.Replicated("db")
-            .ReserveResource("gpu", 2).ReserveResource("gpu").ReserveResource("ssd", 3)
-            .Container(static c => c.Image("postgres").Hostname("db-{{.Task.Slot}}").Host("cache", "10.0.0.5").Dns("1.1.1.1").Groups("disk").Tty()
-                .Init().ReadOnly().DropCapability("ALL").AddCapability("CAP_CHOWN").Ulimit("nofile", 1024).Sysctl("a.b", "1")
-                .Security("no-new-privileges").HealthCheck("pg_isready", TimeSpan.FromSeconds(5), retries: 2)
-                .Registry(new RegistryCredentials { Username = "ada", Password = "x" }));
+        ServiceSpec service = ServiceBuilder
+            .Replicated("db")
+            .ReserveResource("gpu", 2)
+            .ReserveResource("gpu")
+            .ReserveResource("ssd", 3)
+            .Container(static c =>
+                c.Image("postgres")
+                    .Hostname("db-{{.Task.Slot}}")
+                    .Host("cache", "10.0.0.5")
+                    .Dns("1.1.1.1")
+                    .Groups("disk")
+                    .Tty()
+                    .Init()
+                    .ReadOnly()
+                    .DropCapability("ALL")
+                    .AddCapability("CAP_CHOWN")
+                    .Ulimit("nofile", 1024)
+                    .Sysctl("a.b", "1")
+                    .Security("no-new-privileges")
+                    .HealthCheck("pg_isready", TimeSpan.FromSeconds(5), retries: 2)
+                    .Registry(new RegistryCredentials { Username = "ada", Password = "x" })
+            );
 
         ContainerSpec spec = service.Task.Container;
-        Assert.Equal(["gpu=1", "ssd=3"], service.Task.Resources.Reservations.Generic.Select(static r =>
-            $"{r.DiscreteResourceSpec.Kind}={r.DiscreteResourceSpec.Value}"));
+        Assert.Equal(
+            ["gpu=1", "ssd=3"],
+            service.Task.Resources.Reservations.Generic.Select(static r => $"{r.DiscreteResourceSpec.Kind}={r.DiscreteResourceSpec.Value}")
+        );
         Assert.Equal(["10.0.0.5 cache", "1.1.1.1", "disk"], [.. spec.Hosts, .. spec.DnsConfig.Nameservers, .. spec.Groups]);
         Assert.True(spec is { Tty: true, Init: true, ReadOnly: true, Privileges.NoNewPrivileges: true });
         Assert.Equal(["CAP_CHOWN", "ALL"], [.. spec.CapabilityAdd, .. spec.CapabilityDrop]);
-        Assert.Equal(new ContainerSpec.Types.Ulimit { Name = "nofile", Soft = 1024, Hard = 1024 }, Assert.Single(spec.Ulimits));
+        Assert.Equal(
+            new ContainerSpec.Types.Ulimit
+            {
+                Name = "nofile",
+                Soft = 1024,
+                Hard = 1024,
+            },
+            Assert.Single(spec.Ulimits)
+        );
         Assert.Equal(["CMD-SHELL", "pg_isready"], spec.Healthcheck.Test);
         Assert.Equal("ada", RegistryCredentials.Decode(spec.PullOptions.RegistryAuth).Username);
     }
@@ -212,7 +302,8 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Publish_WithOptions_SetsTheLabelOfThePort()
     {
-        ServiceSpec spec = ServiceBuilder.Replicated("web")
+        ServiceSpec spec = ServiceBuilder
+            .Replicated("web")
             .Image("nginx")
             .Publish(30000, 80, new PublishOptions(IsLocal: true, IPAddress.Parse("10.0.0.5")))
             .Publish("30053:53/udp,local=true")
@@ -221,11 +312,13 @@ public sealed class ServiceBuilderTests
 
         Assert.Equal(
             [(30000u, 80u), (30053u, 53u), (30443u, 443u), (30080u, 8080u)],
-            spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort)));
+            spec.Endpoint.Ports.Select(static p => (p.PublishedPort, p.TargetPort))
+        );
         Assert.Equal("admin", spec.Endpoint.Ports[3].Name);
         Assert.Equal(
             [("swarm.ext.v1.publish.53-udp", "local"), ("swarm.ext.v1.publish.80-tcp", "local,address=10.0.0.5")],
-            spec.Annotations.Labels.Select(static l => (l.Key, l.Value)).Order());
+            spec.Annotations.Labels.Select(static l => (l.Key, l.Value)).Order()
+        );
         Assert.Equal(new PublishOptions(true, IPAddress.Parse("10.0.0.5")), PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]));
     }
 
@@ -239,7 +332,8 @@ public sealed class ServiceBuilderTests
                 new NetworkAttachmentConfig { Target = "back", Aliases = { "database", "store" } },
                 new NetworkAttachmentConfig { Target = "front" },
             ],
-            spec.Task.Networks);
+            spec.Task.Networks
+        );
     }
 
     [Fact]

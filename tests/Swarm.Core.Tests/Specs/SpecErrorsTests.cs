@@ -10,12 +10,22 @@ public sealed class SpecErrorsTests
     [Fact]
     public void Explain_AnyRule_NamesNoInternalType()
     {
-        SpecRule[] rules = [.. typeof(SpecRules).GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(static field => field.GetValue(null)).OfType<SpecRule>()];
+        SpecRule[] rules =
+        [
+            .. typeof(SpecRules)
+                .GetFields(BindingFlags.Public | BindingFlags.Static)
+                .Select(static field => field.GetValue(null))
+                .OfType<SpecRule>(),
+        ];
 
         Assert.NotEmpty(rules);
-        Assert.All(rules, static rule => Assert.DoesNotContain(
-            "Spec:", SpecErrors.Explain(rule.Rejection("first", "second", "third", "fourth")), StringComparison.Ordinal));
+        Assert.All(rules, static rule =>
+            Assert.DoesNotContain(
+                "Spec:",
+                SpecErrors.Explain(rule.Rejection("first", "second", "third", "fourth")),
+                StringComparison.Ordinal
+            )
+        );
     }
 
     [Fact]
@@ -30,7 +40,8 @@ public sealed class SpecErrorsTests
 
         Assert.Equal(
             "service web: \"Nginx\" is not an image: use a name in lower case, such as nginx:alpine or registry.example/team/app:1.0",
-            SpecErrors.Explain(error));
+            SpecErrors.Explain(error)
+        );
     }
 
     [Fact]

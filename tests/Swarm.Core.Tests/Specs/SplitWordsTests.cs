@@ -28,10 +28,14 @@ public sealed class SplitWordsTests
 
     [Fact]
     public void SplitWords_AnyQuotedWords_AreTheSame() =>
-        Gen.Char["ab \"'\\$\n"].Array[0, 6].Select(static c => new string(c)).Array[0, 5].Sample(static words =>
-        {
-            string line = string.Join(' ', words.Select(static w => $"'{w.Replace("'", "'\\''", StringComparison.Ordinal)}'"));
+        Gen.Char["ab \"'\\$\n"]
+            .Array[0, 6]
+            .Select(static c => new string(c))
+            .Array[0, 5]
+            .Sample(static words =>
+            {
+                string line = string.Join(' ', words.Select(static w => $"'{w.Replace("'", "'\\''", StringComparison.Ordinal)}'"));
 
-            Assert.Equal(words, SpecText.SplitWords(line));
-        });
+                Assert.Equal(words, SpecText.SplitWords(line));
+            });
 }

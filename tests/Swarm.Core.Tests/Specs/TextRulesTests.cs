@@ -57,7 +57,9 @@ public sealed class TextRulesTests
     private static readonly SpecRule[] _rules =
     [
         .. typeof(TextRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => (SpecRule)f.GetValue(null)!),
-        TextRules.PublishRange, TextRules.PublishLocal, TextRules.PublishKeepAddress,
+        TextRules.PublishRange,
+        TextRules.PublishLocal,
+        TextRules.PublishKeepAddress,
     ];
 
     public static TheoryData<string> Ids => [.. _rules.Select(static r => r.Id)];
@@ -85,8 +87,9 @@ public sealed class TextRulesTests
     [Fact]
     public void ExternalAuthorities_AreRead()
     {
-        Api.ExternalCA authority = ExternalCaText.Parse(
-            "protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web", static file => $"content of {file}");
+        Api.ExternalCA authority = ExternalCaText.Parse("protocol=cfssl,url=https://ca:8888/sign,cacert=/ca.pem,label=web", static file =>
+            $"content of {file}"
+        );
 
         Assert.Equal("https://ca:8888/sign", authority.Url);
         Assert.Equal("content of /ca.pem", authority.CaCert.ToStringUtf8());

@@ -53,9 +53,24 @@ public sealed class TextTests
     [InlineData("dns:53/udp:5353", "dns", 53, 5353, PortConfig.Types.Protocol.Udp, PublishMode.Ingress)]
     [InlineData("target=80;published=8080;mode=host;protocol=sctp;name=w", "w", 80, 8080, PortConfig.Types.Protocol.Sctp, PublishMode.Host)]
     public void Port_BothForms_AreRead(
-        string text, string name, uint target, uint published, PortConfig.Types.Protocol protocol, PublishMode mode) => Assert.Equal(
-            new PortConfig { Name = name, TargetPort = target, PublishedPort = published, Protocol = protocol, PublishMode = mode },
-            PortText.Parse(text));
+        string text,
+        string name,
+        uint target,
+        uint published,
+        PortConfig.Types.Protocol protocol,
+        PublishMode mode
+    ) =>
+        Assert.Equal(
+            new PortConfig
+            {
+                Name = name,
+                TargetPort = target,
+                PublishedPort = published,
+                Protocol = protocol,
+                PublishMode = mode,
+            },
+            PortText.Parse(text)
+        );
 
     [Theory]
     [InlineData("80")]
@@ -72,14 +87,22 @@ public sealed class TextTests
     [InlineData("web:80:8080,dns:53/udp", "8080 0")]
     [InlineData("target=80;mode=host,target=81;published=8081", "0 8081")]
     [InlineData("target=80,published=8080,mode=host", "8080")]
-    public void Ports_InOneValue_AreRead(string text, string published) => Assert.Equal(
-        published, string.Join(' ', PortText.ParseAll(text).Select(static p => p.PublishedPort)));
+    public void Ports_InOneValue_AreRead(string text, string published) =>
+        Assert.Equal(published, string.Join(' ', PortText.ParseAll(text).Select(static p => p.PublishedPort)));
 
     [Fact]
     public void Mount_Forms_AreRead()
     {
-        Assert.Equal(new Mount { Type =
-            MountType.Bind, Source = "/a", Target = "/b", Readonly = true }, MountText.Parse(MountType.Bind, "/a:/b:ro"));
+        Assert.Equal(
+            new Mount
+            {
+                Type = MountType.Bind,
+                Source = "/a",
+                Target = "/b",
+                Readonly = true,
+            },
+            MountText.Parse(MountType.Bind, "/a:/b:ro")
+        );
         Mount tmpfs = MountText.ParseTmpfs("/t:size=64m;mode=1777;ro");
         Assert.True(tmpfs.Readonly);
         Assert.Equal(64 << 20, tmpfs.TmpfsOptions.SizeBytes);
@@ -90,8 +113,7 @@ public sealed class TextTests
     [InlineData("/a")]
     [InlineData("/a:/b:rx")]
     [InlineData(":/b")]
-    public void Mount_OtherForms_AreRejected(string text) =>
-        Assert.Throws<SwarmException>(() => MountText.Parse(MountType.Volume, text));
+    public void Mount_OtherForms_AreRejected(string text) => Assert.Throws<SwarmException>(() => MountText.Parse(MountType.Volume, text));
 
     [Fact]
     public void MountFields_OfDocker_AreRead()
@@ -111,10 +133,13 @@ public sealed class TextTests
                 },
             },
             MountText.Parse(
-                "src=data,\"dst=/a,b\",readonly,volume-nocopy,volume-label=k=v,volume-driver=local,\"volume-opt=o=addr=10.0.0.1,rw\""));
+                "src=data,\"dst=/a,b\",readonly,volume-nocopy,volume-label=k=v,volume-driver=local,\"volume-opt=o=addr=10.0.0.1,rw\""
+            )
+        );
         Assert.Equal(
             Mount.Types.BindOptions.Types.Propagation.Rshared,
-            MountText.Parse("type=bind,source=/a,target=/b,bind-propagation=rshared").BindOptions.Propagation);
+            MountText.Parse("type=bind,source=/a,target=/b,bind-propagation=rshared").BindOptions.Propagation
+        );
         Assert.Equal(MountText.ParseTmpfs("/t:size=64m;mode=1777"), MountText.Parse("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777"));
     }
 
@@ -130,8 +155,14 @@ public sealed class TextTests
 
         Assert.Equal((Environment.CurrentDirectory, true), (mount.Source, mount.Readonly));
         Assert.Equal(
-            new Mount.Types.BindOptions { Nonrecursive = isFlat, Readonlynonrecursive = isWritable, Readonlyforcerecursive = isReadOnly },
-            mount.BindOptions);
+            new Mount.Types.BindOptions
+            {
+                Nonrecursive = isFlat,
+                Readonlynonrecursive = isWritable,
+                Readonlyforcerecursive = isReadOnly,
+            },
+            mount.BindOptions
+        );
     }
 
     [Fact]

@@ -70,14 +70,14 @@ public sealed class RestartBackoffTests
         Assert.Equal(expected, RestartBackoff.IsCrashLoop(task, DateTimeOffset.UnixEpoch.AddSeconds(seconds)));
     }
 
-    private static ClusterTask Create(int restarts, string? max, string id) => new()
-    {
-        Id = id,
-        Annotations = restarts == 0
-            ? null
-            : new Annotations { Labels = { [RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts) } },
-        ServiceAnnotations = max is null ? null : Labelled(max),
-    };
+    private static ClusterTask Create(int restarts, string? max, string id) =>
+        new()
+        {
+            Id = id,
+            Annotations =
+                restarts == 0 ? null : new Annotations { Labels = { [RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts) } },
+            ServiceAnnotations = max is null ? null : Labelled(max),
+        };
 
     private static Annotations Labelled(string max) => new() { Labels = { [RestartBackoff.MaxDelayLabel] = max } };
 }

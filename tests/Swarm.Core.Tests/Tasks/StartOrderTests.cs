@@ -33,8 +33,8 @@ public sealed class StartOrderTests
     [InlineData("database,WEB", "cannot start after itself")]
     [InlineData("web:completed", "cannot start after itself")]
     [InlineData("database:started", "use 1 to 20 names")]
-    public void Validate_InvalidLabel_SaysWhatIsValid(string text, string error) => Assert.Contains(
-        error, Assert.Throws<SwarmException>(() => StartOrder.Validate(Labelled(text))).Message, StringComparison.Ordinal);
+    public void Validate_InvalidLabel_SaysWhatIsValid(string text, string error) =>
+        Assert.Contains(error, Assert.Throws<SwarmException>(() => StartOrder.Validate(Labelled(text))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void GetServices_NoLabel_IsEmpty()

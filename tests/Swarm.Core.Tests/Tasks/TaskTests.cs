@@ -11,8 +11,16 @@ public sealed class TaskTests
     [Theory]
     [MemberData(nameof(States))]
     public void IsTerminal_IsPastRunning(TaskState state) =>
-        Assert.Equal(state is TaskState.Complete or TaskState.Shutdown or TaskState.Failed or TaskState.Rejected or TaskState.Remove or TaskState.Orphaned,
-            state.IsTerminal());
+        Assert.Equal(
+            state
+                is TaskState.Complete
+                    or TaskState.Shutdown
+                    or TaskState.Failed
+                    or TaskState.Rejected
+                    or TaskState.Remove
+                    or TaskState.Orphaned,
+            state.IsTerminal()
+        );
 
     [Theory]
     [InlineData(TaskState.Running, TaskState.Running, true)]
@@ -24,7 +32,14 @@ public sealed class TaskTests
     [InlineData(TaskState.Shutdown, TaskState.Running, false)]
     [InlineData(TaskState.Remove, TaskState.Running, false)]
     public void IsActive_WantedAndNotOver(TaskState desired, TaskState observed, bool active) =>
-        Assert.Equal(active, new ClusterTask { DesiredState = desired, Status = new ClusterTaskStatus { State = observed } }.IsActive());
+        Assert.Equal(
+            active,
+            new ClusterTask
+            {
+                DesiredState = desired,
+                Status = new ClusterTaskStatus { State = observed },
+            }.IsActive()
+        );
 
     [Theory]
     [InlineData(TaskState.Running, true)]
@@ -32,7 +47,14 @@ public sealed class TaskTests
     [InlineData(TaskState.Shutdown, false)]
     [InlineData(TaskState.Orphaned, false)]
     public void HoldsClaims_UntilTheWorkIsOver(TaskState observed, bool holds) =>
-        Assert.Equal(holds, new ClusterTask { DesiredState = TaskState.Remove, Status = new ClusterTaskStatus { State = observed } }.HoldsResources());
+        Assert.Equal(
+            holds,
+            new ClusterTask
+            {
+                DesiredState = TaskState.Remove,
+                Status = new ClusterTaskStatus { State = observed },
+            }.HoldsResources()
+        );
 
     [Fact]
     public void ObservedState_NoStatus_IsNew() => Assert.Equal(TaskState.New, new ClusterTask().ObservedState());
@@ -40,7 +62,12 @@ public sealed class TaskTests
     [Fact]
     public void Name_ReplicatedGlobalAndOwn()
     {
-        var task = new ClusterTask { Id = "id1", NodeId = "node1", ServiceAnnotations = new Annotations { Name = "web" } };
+        var task = new ClusterTask
+        {
+            Id = "id1",
+            NodeId = "node1",
+            ServiceAnnotations = new Annotations { Name = "web" },
+        };
 
         Assert.Equal("web.node1.id1", TaskNaming.Name(task));
         task.Slot = 3;

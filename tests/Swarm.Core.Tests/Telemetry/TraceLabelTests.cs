@@ -50,7 +50,9 @@ public sealed class TraceLabelTests
     }
 
     private static Activity StartCall(ActivityTraceFlags flags) =>
-        new Activity("call") { ActivityTraceFlags = flags }.SetIdFormat(ActivityIdFormat.W3C).Start();
+        new Activity("call") { ActivityTraceFlags = flags }
+            .SetIdFormat(ActivityIdFormat.W3C)
+            .Start();
 
     private bool HasTrace(DateTimeOffset created) => TraceLabel.Read(_labels, created) != default;
 }

@@ -6,10 +6,14 @@ namespace Swarm.Core.Tests;
 public sealed class SpecFormTests
 {
     [Theory]
-    [InlineData("""{"mounts":[{"source":"/a/","target":"/x"},{"source":"/b","target":"/y"}]}""",
-        """{"mounts":[{"source":"/b","target":"/y/","bindOptions":{}},{"source":"/./a","target":"/x"}]}""")]
-    [InlineData("""{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1049087}}]}""",
-        """{"mounts":[{"type":"TMPFS","target":"/t","consistency":"CACHED","tmpfsOptions":{"mode":1023}}]}""")]
+    [InlineData(
+        """{"mounts":[{"source":"/a/","target":"/x"},{"source":"/b","target":"/y"}]}""",
+        """{"mounts":[{"source":"/b","target":"/y/","bindOptions":{}},{"source":"/./a","target":"/x"}]}"""
+    )]
+    [InlineData(
+        """{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1049087}}]}""",
+        """{"mounts":[{"type":"TMPFS","target":"/t","consistency":"CACHED","tmpfsOptions":{"mode":1023}}]}"""
+    )]
     [InlineData("""{"env":["A=1","B=2"]}""", """{"env":["B=2","A=1"]}""")]
     [InlineData("""{"hosts":["10.0.0.1 a","10.0.0.2 b"]}""", """{"hosts":["10.0.0.2 b","10.0.0.1 a"]}""")]
     [InlineData("""{"stopSignal":"SIGTERM"}""", """{"stopSignal":"term"}""")]
@@ -26,7 +30,10 @@ public sealed class SpecFormTests
     [Theory]
     [InlineData("""{"mounts":[{"source":"/a","target":"/x"}]}""", """{"mounts":[{"source":"/b","target":"/x"}]}""")]
     [InlineData("""{"mounts":[{"source":"/a/../b","target":"/x"}]}""", """{"mounts":[{"source":"/b","target":"/x"}]}""")]
-    [InlineData("""{"mounts":[{"type":"VOLUME","source":"a","target":"/x"}]}""", """{"mounts":[{"type":"VOLUME","source":"a/","target":"/x"}]}""")]
+    [InlineData(
+        """{"mounts":[{"type":"VOLUME","source":"a","target":"/x"}]}""",
+        """{"mounts":[{"type":"VOLUME","source":"a/","target":"/x"}]}"""
+    )]
     [InlineData("""{"mounts":[{"tmpfsOptions":{"mode":1049087}}]}""", """{"mounts":[{"tmpfsOptions":{"mode":511}}]}""")]
     [InlineData("""{"env":["A=1","A=2"]}""", """{"env":["A=2","A=1"]}""")]
     [InlineData("""{"hosts":["10.0.0.1 a","10.0.0.2 a"]}""", """{"hosts":["10.0.0.2 a","10.0.0.1 a"]}""")]
@@ -42,15 +49,36 @@ public sealed class SpecFormTests
     [Fact]
     public void Keep_PortsInAnotherOrder_KeepsTheStoredOrder()
     {
-        var stored = new ServiceSpec { Endpoint = new EndpointSpec { Ports = { new PortConfig { TargetPort = 1 }, new PortConfig { TargetPort = 2 } } } };
-        var sent = new ServiceSpec { Endpoint = new EndpointSpec { Ports = { new PortConfig { TargetPort = 2 }, new PortConfig { TargetPort = 1 } } } };
+        var stored = new ServiceSpec
+        {
+            Endpoint = new EndpointSpec
+            {
+                Ports =
+                {
+                    new PortConfig { TargetPort = 1 },
+                    new PortConfig { TargetPort = 2 },
+                },
+            },
+        };
+        var sent = new ServiceSpec
+        {
+            Endpoint = new EndpointSpec
+            {
+                Ports =
+                {
+                    new PortConfig { TargetPort = 2 },
+                    new PortConfig { TargetPort = 1 },
+                },
+            },
+        };
 
         SpecForm.Keep(sent, stored);
 
         Assert.Equal(stored, sent);
     }
 
-    private static ServiceSpec Read(string container) => new() { Task = new TaskSpec { Container = ContainerSpec.Parser.ParseJson(container) } };
+    private static ServiceSpec Read(string container) =>
+        new() { Task = new TaskSpec { Container = ContainerSpec.Parser.ParseJson(container) } };
 
     private static ServiceSpec Keep(string sent, string stored)
     {

@@ -32,10 +32,7 @@ public sealed class DataVersionTests
     [InlineData("password.v2", "", "2", false)]
     public void IsValid_Labels_MustMatchTheName(string name, string first, string number, bool isValid)
     {
-        var annotations = new Annotations
-        {
-            Name = name, Labels = { [DataVersion.NameLabel] = first, [DataVersion.NumberLabel] = number },
-        };
+        var annotations = new Annotations { Name = name, Labels = { [DataVersion.NameLabel] = first, [DataVersion.NumberLabel] = number } };
 
         Assert.Equal(isValid, DataVersion.IsValid(annotations));
         Assert.Equal(isValid ? 2 : 1, DataVersion.Of(annotations).Number);
@@ -107,7 +104,12 @@ public sealed class DataVersionTests
         return new Secret
         {
             Spec = new SecretSpec { Annotations = annotations },
-            Meta = new Meta { Version = new ObjectVersion { Index = index }, CreatedAt = time, UpdatedAt = time },
+            Meta = new Meta
+            {
+                Version = new ObjectVersion { Index = index },
+                CreatedAt = time,
+                UpdatedAt = time,
+            },
         };
     }
 }

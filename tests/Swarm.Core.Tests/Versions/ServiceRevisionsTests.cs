@@ -13,7 +13,12 @@ public sealed class ServiceRevisionsTests
     [Fact]
     public void Complete_NewService_HasOneRevision()
     {
-        var service = new Service { Id = "s", Spec = Spec("web:1"), SpecVersion = new() { Index = 5 } };
+        var service = new Service
+        {
+            Id = "s",
+            Spec = Spec("web:1"),
+            SpecVersion = new() { Index = 5 },
+        };
 
         ServiceRevision only = Assert.Single(ServiceRevisions.Complete(service, []));
 
@@ -25,7 +30,13 @@ public sealed class ServiceRevisionsTests
     [Fact]
     public void Complete_ChangedByAnotherManager_AddsTheSpecsOfTheService()
     {
-        var stored = new ServiceRevision { Number = 4, SpecVersion = 10, Spec = Spec("web:1"), SelectedVersions = { ["secret/a"] = "x" } };
+        var stored = new ServiceRevision
+        {
+            Number = 4,
+            SpecVersion = 10,
+            Spec = Spec("web:1"),
+            SelectedVersions = { ["secret/a"] = "x" },
+        };
         Service service = Changed("web:2", 20, "web:3", 30);
 
         IReadOnlyList<ServiceRevision> history = ServiceRevisions.Complete(service, [stored]);
@@ -90,14 +101,15 @@ public sealed class ServiceRevisionsTests
         Assert.Null(ServiceRevisions.GetServiceId(new Resource { Annotations = new Annotations { Name = "other" } }));
     }
 
-    private static Service Changed(string before, ulong beforeVersion, string after, ulong afterVersion) => new()
-    {
-        Id = "s",
-        PreviousSpec = Spec(before),
-        PreviousSpecVersion = new() { Index = beforeVersion },
-        Spec = Spec(after),
-        SpecVersion = new() { Index = afterVersion },
-    };
+    private static Service Changed(string before, ulong beforeVersion, string after, ulong afterVersion) =>
+        new()
+        {
+            Id = "s",
+            PreviousSpec = Spec(before),
+            PreviousSpecVersion = new() { Index = beforeVersion },
+            Spec = Spec(after),
+            SpecVersion = new() { Index = afterVersion },
+        };
 
     private static ServiceSpec Spec(string image) => new() { Task = new TaskSpec { Container = new ContainerSpec { Image = image } } };
 }

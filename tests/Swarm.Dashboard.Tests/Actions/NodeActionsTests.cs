@@ -21,8 +21,12 @@ public sealed class NodeActionsTests
     {
         ClusterTask[] tasks =
         [
-            Samples.Task(_web, 1, node: 1), Samples.Task(_web, 2, node: 2), Samples.Task(_database, 1, node: 1),
-            Samples.Task(_agent, 0, node: 1), Samples.Task(_agent, 0, node: 2), Samples.Task(_agent, 0, node: 3),
+            Samples.Task(_web, 1, node: 1),
+            Samples.Task(_web, 2, node: 2),
+            Samples.Task(_database, 1, node: 1),
+            Samples.Task(_agent, 0, node: 1),
+            Samples.Task(_agent, 0, node: 2),
+            Samples.Task(_agent, 0, node: 3),
         ];
 
         PlannedAction plan = Plan(1, [Samples.Node(1), Samples.Node(2), Samples.Node(3)], tasks).Drain();
@@ -33,9 +37,12 @@ public sealed class NodeActionsTests
                 "Stops the tasks of global services without a replacement: agent.",
                 "node-1 gets no new tasks until you activate it.",
             ],
-            plan.Preview.Effects);
+            plan.Preview.Effects
+        );
         Assert.Equal(
-            ["These services have no running task for a short time, because all their tasks are here: database."], plan.Preview.Warnings);
+            ["These services have no running task for a short time, because all their tasks are here: database."],
+            plan.Preview.Warnings
+        );
         var request = Assert.IsType<UpdateNodeRequest>(plan.Request);
         Assert.Equal((Availability.Drain, Samples.StoredVersion), (request.Spec.Availability, request.NodeVersion.Index));
     }
@@ -54,10 +61,12 @@ public sealed class NodeActionsTests
     {
         Assert.Equal(
             ["node-1 keeps its 1 task, and gets no new tasks."],
-            Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects);
+            Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects
+        );
         Assert.Equal(
             ["node-1 can get new tasks.", "Running containers and processes do not move to it."],
-            Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects);
+            Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects
+        );
     }
 
     [Fact]
@@ -67,7 +76,11 @@ public sealed class NodeActionsTests
 
         ActionPreview preview = Plan(1, [Samples.Node(1), Samples.Node(2)], Samples.Task(_database, 1, node: 1)).Drain().Preview;
 
-        Assert.StartsWith("database stops until you activate node-1 again: no suitable node (", Assert.Single(preview.Warnings), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "database stops until you activate node-1 again: no suitable node (",
+            Assert.Single(preview.Warnings),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -76,7 +89,10 @@ public sealed class NodeActionsTests
         PlannedAction plan = Plan(2, [Samples.Node(1, isManager: true), Samples.Node(2)]).Promote();
 
         Assert.Equal(["2 managers survive no more failures than 1. Use an odd number of managers."], plan.Preview.Warnings);
-        Assert.Contains("The cluster then has 2 managers. If one fails, services cannot be changed until it is back.", plan.Preview.Effects);
+        Assert.Contains(
+            "The cluster then has 2 managers. If one fails, services cannot be changed until it is back.",
+            plan.Preview.Effects
+        );
         Assert.Equal(NodeRole.Manager, Assert.IsType<UpdateNodeRequest>(plan.Request).Spec.DesiredRole);
     }
 

@@ -56,7 +56,9 @@ public sealed class ServiceActionsTests
 
         ActionPreview preview = Plan(web, Samples.Task(web, 1, node: 1), Samples.Task(web, 2, node: 2)).RollBack(null).Preview;
 
-        Assert.Contains(preview.Warnings, static w => w.StartsWith("No node can run the new tasks: no suitable node (", StringComparison.Ordinal));
+        Assert.Contains(preview.Warnings, static w =>
+            w.StartsWith("No node can run the new tasks: no suitable node (", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -72,9 +74,9 @@ public sealed class ServiceActionsTests
     public void Scale_WithoutAnEffect_IsRejected()
     {
         AssertRejected("web already needs 2 tasks. Enter another number", () => Plan(Samples.Service("web", 2)).Scale(2));
-        AssertRejected(
-            "web is a global service or a job, so its number of tasks cannot be changed here",
-            () => Plan(Samples.Service("web", null)).Scale(2));
+        AssertRejected("web is a global service or a job, so its number of tasks cannot be changed here", () =>
+            Plan(Samples.Service("web", null)).Scale(2)
+        );
     }
 
     [Theory]
@@ -82,11 +84,14 @@ public sealed class ServiceActionsTests
     [InlineData("Nginx:latest")]
     public void ChangeImage_InvalidName_IsRejectedBeforeTheConfirmation(string image)
     {
-        SwarmException error = Assert.Throws<SwarmException>(
-            () => Plan(Samples.Service("web", 2)).ChangeImage(image, null, "the registry did not respond"));
+        SwarmException error = Assert.Throws<SwarmException>(() =>
+            Plan(Samples.Service("web", 2)).ChangeImage(image, null, "the registry did not respond")
+        );
 
         Assert.Equal(
-            (SwarmErrorCode.InvalidArgument, $"ContainerSpec: \"{image}\" is not a valid repository/tag"), (error.Code, error.Message));
+            (SwarmErrorCode.InvalidArgument, $"ContainerSpec: \"{image}\" is not a valid repository/tag"),
+            (error.Code, error.Message)
+        );
     }
 
     [Fact]
@@ -110,7 +115,8 @@ public sealed class ServiceActionsTests
                 "Each new task starts before its old task stops.",
                 "If new tasks fail, the old settings return automatically.",
             ],
-            plan.Preview.Effects);
+            plan.Preview.Effects
+        );
         Assert.Empty(plan.Preview.Warnings);
         Assert.Equal([new SettingChange("task.container.image", "nginx:1", Resolved)], plan.Preview.Changes);
         Assert.Equal(Resolved, Assert.IsType<UpdateServiceRequest>(plan.Request).Spec.Task.Container.Image);
@@ -128,13 +134,15 @@ public sealed class ServiceActionsTests
                 "Each node gets the image itself, because its registry was not readable: the registry did not respond.",
                 "For a short time, no task of web runs.",
             ],
-            preview.Warnings);
+            preview.Warnings
+        );
     }
 
     [Fact]
-    public void ChangeImage_SameImage_IsRejected() => AssertRejected(
-        "web already has the image nginx:1. To start its tasks again, restart the service",
-        () => Plan(Samples.Service("web", 1)).ChangeImage("nginx:1", null, "no registry"));
+    public void ChangeImage_SameImage_IsRejected() =>
+        AssertRejected("web already has the image nginx:1. To start its tasks again, restart the service", () =>
+            Plan(Samples.Service("web", 1)).ChangeImage("nginx:1", null, "no registry")
+        );
 
     // The managers need the credentials in the request, but a browser must not receive them.
     [Fact]
@@ -170,9 +178,9 @@ public sealed class ServiceActionsTests
         Service web = Samples.Service("web", 1);
         AssertRejected("web has no earlier settings", () => Plan(web).RollBack(null));
         AssertRejected("web already has these settings", () => Plan(web).RollBack(new ServiceRevision { Number = 1, Spec = web.Spec }));
-        AssertRejected(
-            "web cannot return to revision 4, because its settings were too large",
-            () => Plan(web).RollBack(new ServiceRevision { Number = 4 }));
+        AssertRejected("web cannot return to revision 4, because its settings were too large", () =>
+            Plan(web).RollBack(new ServiceRevision { Number = 4 })
+        );
     }
 
     [Theory]

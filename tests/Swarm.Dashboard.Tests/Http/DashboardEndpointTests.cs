@@ -97,7 +97,10 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     public async Task AllowAnonymous_NeedsNoAuthentication()
     {
         await using DashboardApp open = await DashboardApp.StartAsync(
-            cluster.Client, static _ => { }, static app => app.MapSwarmDashboard().AllowAnonymous());
+            cluster.Client,
+            static _ => { },
+            static app => app.MapSwarmDashboard().AllowAnonymous()
+        );
 
         Assert.Equal("""{"canChange":true}""", (await open.SendAsync(HttpMethod.Get, "api/access", null)).Body);
     }
@@ -114,17 +117,25 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     [InlineData("other.example:5000", false, 200)]
     public async Task AllowAnonymous_AcceptsOnlyNamesThatStrangersCannotHave(string host, bool isBrowser, int status)
     {
-        await using DashboardApp open = await DashboardApp.StartAsync(cluster.Client, static _ => { }, app =>
-        {
-            IEndpointConventionBuilder page = app.MapSwarmDashboard().AllowAnonymous();
-            if (host is "swarm.example" or "other.example:8080")
+        await using DashboardApp open = await DashboardApp.StartAsync(
+            cluster.Client,
+            static _ => { },
+            app =>
             {
-                page.RequireHost(host.Replace("other.example", "*", StringComparison.Ordinal));
+                IEndpointConventionBuilder page = app.MapSwarmDashboard().AllowAnonymous();
+                if (host is "swarm.example" or "other.example:8080")
+                {
+                    page.RequireHost(host.Replace("other.example", "*", StringComparison.Ordinal));
+                }
             }
-        });
+        );
 
         ApiResult result = await open.SendAsync(
-            HttpMethod.Get, "api/access", null, [("Host", host), .. isBrowser ? [("Accept-Language", "en")] : Array.Empty<(string, string)>()]);
+            HttpMethod.Get,
+            "api/access",
+            null,
+            [("Host", host), .. isBrowser ? [("Accept-Language", "en")] : Array.Empty<(string, string)>()]
+        );
 
         Assert.Equal(status, result.Status);
         if (status == 403)
@@ -134,19 +145,39 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     }
 
     [Fact]
-    public async Task SignedInUser_CanUseAnyName() => Assert.Equal(
-        200, (await App.SendAsync(HttpMethod.Get, "api/access", null, ("User", "ana"), ("Host", "swarm.example"), ("Accept-Language", "en"))).Status);
+    public async Task SignedInUser_CanUseAnyName() =>
+        Assert.Equal(
+            200,
+            (
+                await App.SendAsync(
+                    HttpMethod.Get,
+                    "api/access",
+                    null,
+                    ("User", "ana"),
+                    ("Host", "swarm.example"),
+                    ("Accept-Language", "en")
+                )
+            ).Status
+        );
 
     [Fact]
     public async Task NoAuthentication_ThePageSaysWhatIsMissing()
     {
-        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client, static _ => { }, static host => host.MapSwarmDashboard());
+        await using DashboardApp app = await DashboardApp.StartAsync(
+            cluster.Client,
+            static _ => { },
+            static host => host.MapSwarmDashboard()
+        );
 
         foreach (string path in (string[])["", "api/access"])
         {
             ApiResult result = await app.SendAsync(HttpMethod.Get, path, null);
             Assert.Equal(500, result.Status);
-            Assert.StartsWith("The dashboard does not know who may open it. Add services.AddAuthentication()", result.Error, StringComparison.Ordinal);
+            Assert.StartsWith(
+                "The dashboard does not know who may open it. Add services.AddAuthentication()",
+                result.Error,
+                StringComparison.Ordinal
+            );
         }
     }
 

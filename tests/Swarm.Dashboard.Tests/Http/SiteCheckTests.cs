@@ -51,8 +51,10 @@ public sealed class SiteCheckTests
     public void IsFromOtherPage_NameWithADot_NeedsAClientCertificate(bool hasCertificate, bool isRejected)
     {
         using var key = ECDsa.Create();
-        using X509Certificate2 certificate = new CertificateRequest("CN=client", key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(1));
+        using X509Certificate2 certificate = new CertificateRequest("CN=client", key, HashAlgorithmName.SHA256).CreateSelfSigned(
+            DateTimeOffset.UnixEpoch,
+            DateTimeOffset.UnixEpoch.AddYears(1)
+        );
         var http = new DefaultHttpContext();
         http.Connection.LocalIpAddress = IPAddress.Loopback;
         http.Connection.ClientCertificate = hasCertificate ? certificate : null;

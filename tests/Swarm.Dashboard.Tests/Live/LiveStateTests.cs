@@ -68,7 +68,8 @@ public sealed class LiveStateTests
     [Fact]
     public void NewLeader_ReachesThePage()
     {
-        Node first = Samples.Node(1, isManager: true), second = Samples.Node(2, isManager: true);
+        Node first = Samples.Node(1, isManager: true),
+            second = Samples.Node(2, isManager: true);
         _state.Apply(rows => Array.ForEach([first, second], rows.Put));
         List();
         using LiveViewer page = _state.Add();
@@ -82,14 +83,20 @@ public sealed class LiveStateTests
         Assert.False(_state.SetManagers(null, "no leader"));
         Assert.Equal("no leader", ReadState(page).Problem);
 
-        void SetLeader(int number) => _state.SetManagers(
-            [.. new[] { first, second }.Select((n, i) =>
-            {
-                Node manager = n.Clone();
-                manager.ManagerStatus = new ManagerStatus { Leader = i + 1 == number };
-                return manager;
-            })],
-            null);
+        void SetLeader(int number) =>
+            _state.SetManagers(
+                [
+                    .. new[] { first, second }.Select(
+                        (n, i) =>
+                        {
+                            Node manager = n.Clone();
+                            manager.ManagerStatus = new ManagerStatus { Leader = i + 1 == number };
+                            return manager;
+                        }
+                    ),
+                ],
+                null
+            );
     }
 
     [Fact]
@@ -110,7 +117,15 @@ public sealed class LiveStateTests
         _state.SetUsage([]);
         Assert.Equal("alive", Assert.Single(_state.Take(page)).EventType);
 
-        _state.SetUsage([new TaskUsage { TaskId = "t", ServiceId = "web", NodeId = "n1", MemoryBytes = 5 }]);
+        _state.SetUsage([
+            new TaskUsage
+            {
+                TaskId = "t",
+                ServiceId = "web",
+                NodeId = "n1",
+                MemoryBytes = 5,
+            },
+        ]);
 
         Assert.Equal("usage", Assert.Single(_state.Take(page)).EventType);
         Assert.Equal("alive", Assert.Single(_state.Take(page)).EventType);

@@ -82,7 +82,14 @@ public sealed class LoadHistoryTests
 
     private void Add(int minute, int seconds, params string[] missing)
     {
-        var task = new TaskUsage { TaskId = "t", NodeId = "n1", NanoCpus = 500_000_000, MemoryBytes = 500, ProcessorTime = new Duration { Seconds = seconds } };
+        var task = new TaskUsage
+        {
+            TaskId = "t",
+            NodeId = "n1",
+            NanoCpus = 500_000_000,
+            MemoryBytes = 500,
+            ProcessorTime = new Duration { Seconds = seconds },
+        };
         _history.Add(At(minute), new UsageReport { Tasks = { task }, MissingNodeIds = { missing } }, Nodes);
     }
 }

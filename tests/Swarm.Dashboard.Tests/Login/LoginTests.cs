@@ -107,8 +107,7 @@ public sealed class LoginTests : IAsyncLifetime
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         ApiResult login = await UseAsync(_links.Create(new LinkPermissions(IsReadOnly: false, FakeClients.AliceId)));
-        using ClientWebSocket socket = await _app.ConnectAsync(
-            "api/tasks/t1/shell", ["swarm.shell", $"swarm.session.{SessionOf(login)}"]);
+        using ClientWebSocket socket = await _app.ConnectAsync("api/tasks/t1/shell", ["swarm.shell", $"swarm.session.{SessionOf(login)}"]);
         Assert.Equal("swarm.shell", socket.SubProtocol);
         await socket.SendAsync("x"u8.ToArray(), WebSocketMessageType.Binary, endOfMessage: true, cancellation);
         await socket.ReceiveAsync(new byte[16], cancellation);
@@ -157,15 +156,17 @@ public sealed class LoginTests : IAsyncLifetime
 
     private static string SessionOf(ApiResult login) => login.GetText("accessToken");
 
-    private Task<DashboardApp> StartAsync(SwarmDashboardLinks links) => DashboardApp.StartAsync(
-        _cluster.Client,
-        services =>
-        {
-            services.AddSingleton<TimeProvider>(_time);
-            services.AddSwarmDashboardLogin(links);
-            services.AddDataProtection().UseEphemeralDataProtectionProvider();
-        },
-        static app => app.MapSwarmDashboard());
+    private Task<DashboardApp> StartAsync(SwarmDashboardLinks links) =>
+        DashboardApp.StartAsync(
+            _cluster.Client,
+            services =>
+            {
+                services.AddSingleton<TimeProvider>(_time);
+                services.AddSwarmDashboardLogin(links);
+                services.AddDataProtection().UseEphemeralDataProtectionProvider();
+            },
+            static app => app.MapSwarmDashboard()
+        );
 
     private Task<ApiResult> UseAsync(DashboardLink link, DashboardApp? app = null) =>
         (app ?? _app).SendAsync(HttpMethod.Post, "login", $$"""{"code":"{{CodeOf(link)}}"}""");

@@ -48,7 +48,12 @@ public sealed class LogFeedTests
     {
         var notice = new LogContext { NodeId = "removed" };
 
-        (string[] lines, string? error) = await ReadAsync(["the logs of its tasks are lost", "started"], StatusCode.OK, notice, new LogContext());
+        (string[] lines, string? error) = await ReadAsync(
+            ["the logs of its tasks are lost", "started"],
+            StatusCode.OK,
+            notice,
+            new LogContext()
+        );
 
         Assert.Equal(["the logs of its tasks are lost", "started"], lines);
         Assert.Null(error);
@@ -72,8 +77,7 @@ public sealed class LogFeedTests
         Assert.Equal("alive", events.Current.EventType);
     }
 
-    private static async Task<(string[] Lines, string? Error)> ReadAsync(
-        string[] output, StatusCode end, params LogContext[] contexts)
+    private static async Task<(string[] Lines, string? Error)> ReadAsync(string[] output, StatusCode end, params LogContext[] contexts)
     {
         await using var client = new SwarmClient(new ReceivedOutput(output, end, contexts));
         var feed = new LogFeed(client, new LogSelector { TaskIds = { "t1" } }, tail: output.Length, TimeProvider.System);
@@ -89,7 +93,8 @@ public sealed class LogFeedTests
         Assert.All(events.SkipLast(1), static e => Assert.Equal("lines", e.EventType));
         string[] lines =
         [
-            .. events.SkipLast(1)
+            .. events
+                .SkipLast(1)
                 .SelectMany(static e => JsonSerializer.Deserialize(e.Data, DashboardJson.Default.IReadOnlyListLogLine)!)
                 .Select(static l => l.Text),
         ];
@@ -100,16 +105,22 @@ public sealed class LogFeedTests
     private sealed class ReceivedOutput(string[] output, StatusCode? end, params LogContext[] contexts) : CallInvoker
     {
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        )
         {
             var message = new SubscribeLogsMessage();
             foreach ((int i, string line) in output.Index())
             {
-                message.Messages.Add(new LogMessage
-                {
-                    Context = contexts.ElementAtOrDefault(i) ?? new LogContext { NodeId = "n1", TaskId = "t1" },
-                    Data = ByteString.CopyFromUtf8(line + "\n"),
-                });
+                message.Messages.Add(
+                    new LogMessage
+                    {
+                        Context = contexts.ElementAtOrDefault(i) ?? new LogContext { NodeId = "n1", TaskId = "t1" },
+                        Data = ByteString.CopyFromUtf8(line + "\n"),
+                    }
+                );
             }
 
             var stream = new FakeStream<SubscribeLogsMessage>();
@@ -125,31 +136,53 @@ public sealed class LogFeedTests
                 NoHeaders(),
                 static () => Status.DefaultSuccess,
                 static () => [],
-                static () => { });
+                static () => { }
+            );
         }
 
         // The feed requests the names of the nodes and of the task.
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        )
         {
             object response = request switch
             {
-                GetTaskRequest { TaskId.Length: 0 } => throw new RpcException(new Status(StatusCode.InvalidArgument, "task ID must be provided")),
+                GetTaskRequest { TaskId.Length: 0 } => throw new RpcException(
+                    new Status(StatusCode.InvalidArgument, "task ID must be provided")
+                ),
                 GetTaskRequest => new GetTaskResponse { Task = Samples.Task(Samples.Service("web", 1), 1) },
                 _ => new ListNodesResponse(),
             };
             return new AsyncUnaryCall<TResponse>(
-                Task.FromResult((TResponse)response), NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
+                Task.FromResult((TResponse)response),
+                NoHeaders(),
+                static () => Status.DefaultSuccess,
+                static () => [],
+                static () => { }
+            );
         }
 
         public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options,
+            TRequest request
+        ) => throw new NotSupportedException();
 
         public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options
+        ) => throw new NotSupportedException();
 
         public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-            Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+            Method<TRequest, TResponse> method,
+            string? host,
+            CallOptions options
+        ) => throw new NotSupportedException();
 
         private static Task<Metadata> NoHeaders() => Task.FromResult(new Metadata());
     }

@@ -12,7 +12,14 @@ namespace Swarm.Dashboard.Tests.Rows;
 public sealed class ClusterRowsTests
 {
     private static readonly TaskState[] States =
-        [TaskState.Pending, TaskState.Assigned, TaskState.Running, TaskState.Complete, TaskState.Shutdown, TaskState.Failed];
+    [
+        TaskState.Pending,
+        TaskState.Assigned,
+        TaskState.Running,
+        TaskState.Complete,
+        TaskState.Shutdown,
+        TaskState.Failed,
+    ];
 
     private static readonly TaskState[] DesiredStates = [TaskState.Ready, TaskState.Running, TaskState.Shutdown, TaskState.Remove];
 
@@ -20,32 +27,36 @@ public sealed class ClusterRowsTests
 
     // A page that reads rarely gets many changes in one message.
     [Fact]
-    public void Pages_ThatReadAtDifferentTimes_KnowTheSame() => Gen.Int[0, 999_999].Array[1, 80].Sample(steps =>
-    {
-        var rows = new ClusterRows();
-        PageModel often = new(), seldom = new();
-        HashSet<string> pending = [];
-        often.Apply(rows.Read(null, null));
-        seldom.Apply(rows.Read(null, null));
-        foreach (int step in steps)
-        {
-            Change(rows, step);
-            IReadOnlyCollection<string> changes = rows.TakeChanges();
-            often.Apply(rows.Read(changes, null));
-            pending.UnionWith(changes);
-            if (step % 7 == 0)
+    public void Pages_ThatReadAtDifferentTimes_KnowTheSame() =>
+        Gen.Int[0, 999_999]
+            .Array[1, 80]
+            .Sample(steps =>
             {
-                seldom.Apply(rows.Read(pending, null));
-                pending.Clear();
-            }
-        }
+                var rows = new ClusterRows();
+                PageModel often = new(),
+                    seldom = new();
+                HashSet<string> pending = [];
+                often.Apply(rows.Read(null, null));
+                seldom.Apply(rows.Read(null, null));
+                foreach (int step in steps)
+                {
+                    Change(rows, step);
+                    IReadOnlyCollection<string> changes = rows.TakeChanges();
+                    often.Apply(rows.Read(changes, null));
+                    pending.UnionWith(changes);
+                    if (step % 7 == 0)
+                    {
+                        seldom.Apply(rows.Read(pending, null));
+                        pending.Clear();
+                    }
+                }
 
-        seldom.Apply(rows.Read(pending, null));
-        var complete = new PageModel();
-        complete.Apply(rows.Read(null, null));
-        Assert.Equal(complete.Rows.ToArray(), often.Rows.ToArray());
-        Assert.Equal(complete.Rows.ToArray(), seldom.Rows.ToArray());
-    });
+                seldom.Apply(rows.Read(pending, null));
+                var complete = new PageModel();
+                complete.Apply(rows.Read(null, null));
+                Assert.Equal(complete.Rows.ToArray(), often.Rows.ToArray());
+                Assert.Equal(complete.Rows.ToArray(), seldom.Rows.ToArray());
+            });
 
     [Fact]
     public void TakeChanges_SameState_IsEmpty()
@@ -77,7 +88,8 @@ public sealed class ClusterRowsTests
     [Fact]
     public void Retain_RemovesObjectsThatAreNotListed()
     {
-        Service web = Samples.Service("web", 1), old = Samples.Service("old", 1);
+        Service web = Samples.Service("web", 1),
+            old = Samples.Service("old", 1);
         foreach (IStoreObject o in (IStoreObject[])[web, old, Samples.Task(web, 1), Samples.Task(old, 1), Samples.Node(1), Samples.Node(2)])
         {
             _rows.Put(o);
@@ -94,7 +106,8 @@ public sealed class ClusterRowsTests
     [Fact]
     public void Node_WhoseMachineJoinedAgain_SaysHowToRemoveIt()
     {
-        Node former = Samples.Node(1), next = Samples.Node(2);
+        Node former = Samples.Node(1),
+            next = Samples.Node(2);
         former.Status = new NodeStatus { State = NodeStatus.Types.State.Down, Message = "heartbeat failure" };
         next.Description = former.Description;
         _rows.Put(former);
@@ -127,7 +140,8 @@ public sealed class ClusterRowsTests
             node: step / 36 % 3,
             state: States[step / 108 % States.Length],
             desired: DesiredStates[step / 648 % DesiredStates.Length],
-            age: step / 2_592 % 2);
+            age: step / 2_592 % 2
+        );
         IStoreObject[] objects = [Samples.Node((step / 12 % 2) + 1), service, task, task];
         IStoreObject selected = objects[step / 5_184 % objects.Length];
         if (step / 20_736 % 4 == 0)

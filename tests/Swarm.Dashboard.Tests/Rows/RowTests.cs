@@ -76,7 +76,12 @@ public sealed class RowTests
             Ports =
             {
                 new PortConfig { PublishedPort = 8080, TargetPort = 80 },
-                new PortConfig { TargetPort = 53, Protocol = PortConfig.Types.Protocol.Udp, PublishMode = PortConfig.Types.PublishMode.Host },
+                new PortConfig
+                {
+                    TargetPort = 53,
+                    Protocol = PortConfig.Types.Protocol.Udp,
+                    PublishMode = PortConfig.Types.PublishMode.Host,
+                },
             },
         };
 
@@ -123,7 +128,10 @@ public sealed class RowTests
 
         NodeRow before = NodeRows.Create(node, manager: null);
         NodeRow joining = NodeRows.Create(node, new ManagerStatus { Reachability = RaftMemberStatus.Types.Reachability.Unknown });
-        NodeRow after = NodeRows.Create(node, new ManagerStatus { Leader = true, Reachability = RaftMemberStatus.Types.Reachability.Reachable });
+        NodeRow after = NodeRows.Create(
+            node,
+            new ManagerStatus { Leader = true, Reachability = RaftMemberStatus.Types.Reachability.Reachable }
+        );
 
         Assert.Equal(("worker", "manager"), (before.Role, before.NextRole));
         Assert.Equal(("worker", "manager"), (joining.Role, joining.NextRole));
@@ -135,9 +143,29 @@ public sealed class RowTests
     {
         TaskUsage[] tasks =
         [
-            new() { TaskId = "a", ServiceId = "web", NodeId = "n1", NanoCpus = 1_500_000_000, MemoryBytes = 10 },
-            new() { TaskId = "b", ServiceId = "web", NodeId = "n2", NanoCpus = 250_000_000, MemoryBytes = 20 },
-            new() { TaskId = "c", NodeId = "n2", NanoCpus = 250_000_000, MemoryBytes = 30 },
+            new()
+            {
+                TaskId = "a",
+                ServiceId = "web",
+                NodeId = "n1",
+                NanoCpus = 1_500_000_000,
+                MemoryBytes = 10,
+            },
+            new()
+            {
+                TaskId = "b",
+                ServiceId = "web",
+                NodeId = "n2",
+                NanoCpus = 250_000_000,
+                MemoryBytes = 20,
+            },
+            new()
+            {
+                TaskId = "c",
+                NodeId = "n2",
+                NanoCpus = 250_000_000,
+                MemoryBytes = 30,
+            },
         ];
 
         UsageState usage = UsageRows.Create(tasks);

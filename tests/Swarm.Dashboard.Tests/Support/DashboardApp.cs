@@ -16,7 +16,10 @@ namespace Swarm.Dashboard.Tests.Support;
 internal sealed class DashboardApp : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false }) { Timeout = TestLimits.Hang };
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false })
+    {
+        Timeout = TestLimits.Hang,
+    };
 
     private DashboardApp(WebApplication app) => _app = app;
 
@@ -27,22 +30,28 @@ internal sealed class DashboardApp : IAsyncDisposable
     /// <summary>
     /// Starts the application. The header <c>User</c> of a request has the name of the user. Only "ana" may change the cluster.
     /// </summary>
-    public static Task<DashboardApp> StartAsync(SwarmClient client, Action<SwarmDashboardOptions>? configure = null) => StartAsync(
-        client,
-        static services =>
-        {
-            services.AddAuthentication(HeaderUsers.Name).AddScheme<AuthenticationSchemeOptions, HeaderUsers>(HeaderUsers.Name, null);
-            services.AddAuthorization(static o => o.AddPolicy(HeaderUsers.Operators, static p => p.RequireRole(HeaderUsers.Operators)));
-        },
-        app => app.MapSwarmDashboard(configure: options =>
-        {
-            options.ChangePolicy = HeaderUsers.Operators;
-            configure?.Invoke(options);
-        }));
+    public static Task<DashboardApp> StartAsync(SwarmClient client, Action<SwarmDashboardOptions>? configure = null) =>
+        StartAsync(
+            client,
+            static services =>
+            {
+                services.AddAuthentication(HeaderUsers.Name).AddScheme<AuthenticationSchemeOptions, HeaderUsers>(HeaderUsers.Name, null);
+                services.AddAuthorization(static o => o.AddPolicy(HeaderUsers.Operators, static p => p.RequireRole(HeaderUsers.Operators)));
+            },
+            app =>
+                app.MapSwarmDashboard(configure: options =>
+                {
+                    options.ChangePolicy = HeaderUsers.Operators;
+                    configure?.Invoke(options);
+                })
+        );
 
     /// <summary>Starts an application.</summary>
     public static async Task<DashboardApp> StartAsync(
-        SwarmClient client, Action<IServiceCollection> addServices, Action<WebApplication> map)
+        SwarmClient client,
+        Action<IServiceCollection> addServices,
+        Action<WebApplication> map
+    )
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -73,8 +82,10 @@ internal sealed class DashboardApp : IAsyncDisposable
         return new ApiResult(
             (int)response.StatusCode,
             await response.Content.ReadAsStringAsync(Cancellation),
-            response.Headers.Concat(response.Content.Headers).ToDictionary(
-                static h => h.Key, static h => string.Join(", ", h.Value), StringComparer.OrdinalIgnoreCase));
+            response
+                .Headers.Concat(response.Content.Headers)
+                .ToDictionary(static h => h.Key, static h => string.Join(", ", h.Value), StringComparer.OrdinalIgnoreCase)
+        );
     }
 
     /// <summary>Reads a stream of events until the caller stops.</summary>

@@ -12,7 +12,9 @@ internal sealed class FakeClients : Api.Ext.Clients.ClientsBase
 
     private readonly ClientInfo _alice = new()
     {
-        Id = AliceId, Name = "alice", ExpiresAt = Timestamp.FromDateTimeOffset(DateTimeOffset.UtcNow.AddDays(1)),
+        Id = AliceId,
+        Name = "alice",
+        ExpiresAt = Timestamp.FromDateTimeOffset(DateTimeOffset.UtcNow.AddDays(1)),
     };
 
     private volatile bool _isRevoked;

@@ -25,15 +25,17 @@ internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
     {
         var issuer = new SimulatedCertificateIssuer(new SeededRandom(1));
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
-        NodeCredentials credentials = ClusterCa.Create(issuer, now).IssueCredentials(
-            "node", Api.NodeRole.Manager, "cluster", TimeSpan.FromDays(90), now);
+        NodeCredentials credentials = ClusterCa
+            .Create(issuer, now)
+            .IssueCredentials("node", Api.NodeRole.Manager, "cluster", TimeSpan.FromDays(90), now);
         InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailbox("host", TimeProvider.System));
         _listener = host.Listen(
             Socket,
             [Exec.BindService(this), Api.Ext.Clients.BindService(Clients)],
             new NodeCredentialsSource(credentials),
             new ThreadPoolMailbox("manager", TimeProvider.System),
-            new InMemoryListenOptions { IsLocal = true });
+            new InMemoryListenOptions { IsLocal = true }
+        );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker);
     }
@@ -50,7 +52,10 @@ internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
     public Task Ended => _ended.Task;
 
     public override async Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context)
+        IAsyncStreamReader<ExecRequest> requestStream,
+        IServerStreamWriter<ExecResponse> responseStream,
+        ServerCallContext context
+    )
     {
         try
         {

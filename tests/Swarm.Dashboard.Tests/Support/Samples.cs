@@ -21,7 +21,12 @@ internal static class Samples
             Id = $"n{number}",
             Meta = Meta(0),
             Role = role,
-            Spec = new NodeSpec { Availability = availability, DesiredRole = role, Membership = NodeSpec.Types.Membership.Accepted },
+            Spec = new NodeSpec
+            {
+                Availability = availability,
+                DesiredRole = role,
+                Membership = NodeSpec.Types.Membership.Accepted,
+            },
             Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = $"10.0.0.{number}" },
             Description = new NodeDescription { Hostname = $"node-{number}" },
         };
@@ -46,7 +51,13 @@ internal static class Samples
             spec.Global = new GlobalService();
         }
 
-        return new Service { Id = name, Meta = Meta(0), Spec = spec, SpecVersion = new ObjectVersion { Index = 3 } };
+        return new Service
+        {
+            Id = name,
+            Meta = Meta(0),
+            Spec = spec,
+            SpecVersion = new ObjectVersion { Index = 3 },
+        };
     }
 
     /// <summary>Creates a task.</summary>
@@ -64,7 +75,9 @@ internal static class Samples
         TaskState state = TaskState.Running,
         TaskState desired = TaskState.Running,
         int age = 0,
-        string error = "") => new()
+        string error = ""
+    ) =>
+        new()
         {
             Id = $"{service.Id}-{slot}-{node}-{age}",
             Meta = Meta(age),
@@ -75,11 +88,18 @@ internal static class Samples
             SpecVersion = service.SpecVersion,
             ServiceAnnotations = service.Spec.Annotations,
             DesiredState = desired,
-            Status = new ClusterTaskStatus { State = state, Err = error, Timestamp = Timestamp.FromDateTimeOffset(Now) },
+            Status = new ClusterTaskStatus
+            {
+                State = state,
+                Err = error,
+                Timestamp = Timestamp.FromDateTimeOffset(Now),
+            },
         };
 
-    private static Meta Meta(int age) => new()
-    {
-        Version = new ObjectVersion { Index = StoredVersion }, CreatedAt = Timestamp.FromDateTimeOffset(Now.AddSeconds(age)),
-    };
+    private static Meta Meta(int age) =>
+        new()
+        {
+            Version = new ObjectVersion { Index = StoredVersion },
+            CreatedAt = Timestamp.FromDateTimeOffset(Now.AddSeconds(age)),
+        };
 }

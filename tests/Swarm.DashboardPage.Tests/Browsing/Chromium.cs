@@ -38,15 +38,17 @@ internal sealed class Chromium : IAsyncDisposable
             await ended.DisposeAsync();
         }
 
-        return _browser ??= await Puppeteer.LaunchAsync(new LaunchOptions
-        {
-            ExecutablePath = FindProgram(),
-            Timeout = (int)TestLimits.Hang.TotalMilliseconds,
-            ProtocolTimeout = (int)TestLimits.Hang.TotalMilliseconds,
+        return _browser ??= await Puppeteer.LaunchAsync(
+            new LaunchOptions
+            {
+                ExecutablePath = FindProgram(),
+                Timeout = (int)TestLimits.Hang.TotalMilliseconds,
+                ProtocolTimeout = (int)TestLimits.Hang.TotalMilliseconds,
 
-            // Chromium cannot create its sandbox as root.
-            Args = Environment.IsPrivilegedProcess ? [.. Arguments, "--no-sandbox"] : Arguments,
-        });
+                // Chromium cannot create its sandbox as root.
+                Args = Environment.IsPrivilegedProcess ? [.. Arguments, "--no-sandbox"] : Arguments,
+            }
+        );
     }
 
     /// <summary>Ends the browser, and deletes its files.</summary>
@@ -58,8 +60,10 @@ internal sealed class Chromium : IAsyncDisposable
         }
     }
 
-    private static string FindProgram() => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':')
-        .SelectMany(static folder => Names.Select(name => Path.Combine(folder, name)))
-        .FirstOrDefault(File.Exists)
+    private static string FindProgram() =>
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(':')
+            .SelectMany(static folder => Names.Select(name => Path.Combine(folder, name)))
+            .FirstOrDefault(File.Exists)
         ?? throw new InvalidOperationException("These tests need Chromium, but PATH does not contain it. Install the package chromium.");
 }

@@ -10,5 +10,13 @@ internal static class Screens
     public static ViewPortOptions Laptop => new() { Width = 1440, Height = 900 };
 
     /// <summary>Gets a phone.</summary>
-    public static ViewPortOptions Phone => new() { Width = 390, Height = 844, IsMobile = true, HasTouch = true, DeviceScaleFactor = 2 };
+    public static ViewPortOptions Phone =>
+        new()
+        {
+            Width = 390,
+            Height = 844,
+            IsMobile = true,
+            HasTouch = true,
+            DeviceScaleFactor = 2,
+        };
 }

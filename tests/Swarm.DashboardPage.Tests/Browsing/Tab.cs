@@ -46,8 +46,7 @@ internal sealed class Tab : IAsyncDisposable
         var tab = new Tab(page);
         page.DefaultTimeout = page.DefaultNavigationTimeout = (int)TestLimits.Hang.TotalMilliseconds;
         await page.SetViewportAsync(screen ?? Screens.Laptop);
-        await page.EmulateMediaFeaturesAsync(
-        [
+        await page.EmulateMediaFeaturesAsync([
             new MediaFeatureValue { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" },
             new MediaFeatureValue { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" },
         ]);
@@ -99,7 +98,8 @@ internal sealed class Tab : IAsyncDisposable
             }
             """,
             selector,
-            text);
+            text
+        );
         await _page.Mouse.ClickAsync(at[0], at[1]);
     }
 
@@ -108,7 +108,9 @@ internal sealed class Tab : IAsyncDisposable
     {
         await SeeAsync(selector);
         await _page.EvaluateFunctionAsync(
-            "selector => { const field = document.querySelector(selector); field.focus(); field.select(); }", selector);
+            "selector => { const field = document.querySelector(selector); field.focus(); field.select(); }",
+            selector
+        );
         await TypeAsync(text);
     }
 
@@ -129,7 +131,8 @@ internal sealed class Tab : IAsyncDisposable
               const { violations } = await axe.run({ exclude: [['.cells']] }, { runOnly: rules, resultTypes: ['violations'] });
               return violations.flatMap(rule => rule.nodes.map(node => `${rule.id}: ${node.html.slice(0, 200)} ${node.failureSummary}`));
             }
-            """);
+            """
+        );
     }
 
     /// <summary>Saves a picture of the visible part of the page.</summary>
@@ -142,8 +145,8 @@ internal sealed class Tab : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await _page.CloseAsync();
 
-    private Task UntilAsync(string what, string condition, string selector, string text) => Eventually.TrueAsync(
-        what, () => CheckAsync($"(selector, text) => {condition}", selector, text), DescribeAsync);
+    private Task UntilAsync(string what, string condition, string selector, string text) =>
+        Eventually.TrueAsync(what, () => CheckAsync($"(selector, text) => {condition}", selector, text), DescribeAsync);
 
     private async Task<bool> CheckAsync(string function, params object[] arguments)
     {

@@ -39,10 +39,14 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
 
     public async ValueTask InitializeAsync()
     {
-        _cluster = await TestCluster.StartAsync(new TestClusterOptions
-        {
-            Managers = Managers, Workers = Shop.Nodes - Managers, Executors = _ => [Containers],
-        });
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = Managers,
+                Workers = Shop.Nodes - Managers,
+                Executors = _ => [Containers],
+            }
+        );
         await Client.SetHeartbeatPeriodAsync(Heartbeats.LongPeriod);
         List<ServiceHandle> services = [];
         foreach (ServiceBuilder service in Shop.Services)
@@ -104,7 +108,9 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddSingleton(client);
-        builder.Services.AddAuthorization(static options => options.AddPolicy(Nobody, static policy => policy.RequireAssertion(static _ => false)));
+        builder.Services.AddAuthorization(static options =>
+            options.AddPolicy(Nobody, static policy => policy.RequireAssertion(static _ => false))
+        );
         WebApplication site = builder.Build();
 
         // The tests have no registry.

@@ -21,18 +21,23 @@ internal sealed class SimulatedContainers() : ExecutorBase(RuntimePlugins.Docker
     /// <summary>Gets the running containers of a service.</summary>
     public IEnumerable<SimulatedContainer> OfService(string id) => _containers.Values.Where(c => c.ServiceId == id && !c.End.IsCompleted);
 
-    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
-    {
-        Platform = new Platform { Os = "linux", Architecture = "x86_64" },
-        Resources = new Resources { NanoCpus = 8_000_000_000, MemoryBytes = 16L * 1024 * 1024 * 1024 },
-        Engine = new EngineDescription { EngineVersion = "29.4.1", Plugins = { RuntimePlugins.Describe(RuntimeName) } },
-    });
+    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            new NodeDescription
+            {
+                Platform = new Platform { Os = "linux", Architecture = "x86_64" },
+                Resources = new Resources { NanoCpus = 8_000_000_000, MemoryBytes = 16L * 1024 * 1024 * 1024 },
+                Engine = new EngineDescription { EngineVersion = "29.4.1", Plugins = { RuntimePlugins.Describe(RuntimeName) } },
+            }
+        );
 
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) => new SimulatedController(
-        task,
-        _containers.GetOrAdd(task.Id, _ => new SimulatedContainer(task.ServiceId, Interlocked.Increment(ref _count))),
-        () => _containers.TryRemove(task.Id, out _));
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+        new SimulatedController(
+            task,
+            _containers.GetOrAdd(task.Id, _ => new SimulatedContainer(task.ServiceId, Interlocked.Increment(ref _count))),
+            () => _containers.TryRemove(task.Id, out _)
+        );
 }

@@ -8,10 +8,14 @@ namespace Swarm.DashboardPage.Tests.Simulation;
 
 /// <summary>Controls one simulated container.</summary>
 internal sealed class SimulatedController(ClusterTask task, SimulatedContainer container, Action remove)
-    : TaskControllerBase(task), ITaskLogSource, ITaskUsageSource
+    : TaskControllerBase(task),
+        ITaskLogSource,
+        ITaskUsageSource
 {
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
-        LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         int next = LogSelection.Tail(options) is { } tail ? Math.Max(0, container.Read(0).Lines.Length - tail) : LogSelection.Skip(options);
         while (true)

@@ -39,18 +39,30 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     public async ValueTask InitializeAsync()
     {
         var containers = new SimulatedContainers();
-        _cluster = await TestCluster.StartAsync(new TestClusterOptions { Managers = 3, Workers = 3, Executors = _ => [containers] });
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions
+            {
+                Managers = 3,
+                Workers = 3,
+                Executors = _ => [containers],
+            }
+        );
         await _cluster.Client.SetHeartbeatPeriodAsync(Heartbeats.LongPeriod);
         await DeployAsync(new SwarmClient(new CallOrigin("Docker API").AddTo(_cluster.Client.Invoker)));
         await _cluster.Client.Clients.CreateAsync("ci");
         var ana = new SwarmClient(new CallOrigin("dashboard", "ana").AddTo(_cluster.Client.Invoker));
-        await (await ana.Services.UpdateAsync("shop_api", static spec => ServiceBuilder.From(spec).Image("shop/api:4.3").Limit(2, "512m"))).WaitAsync(Wait);
+        await (
+            await ana.Services.UpdateAsync("shop_api", static spec => ServiceBuilder.From(spec).Image("shop/api:4.3").Limit(2, "512m"))
+        ).WaitAsync(Wait);
         var reader = new SwarmClient(_cluster.Client.Invoker.Intercept(new EarlierDay(_cluster.State.GetByName<Service>("shop_web")!.Id)));
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(reader).AddSingleton(CreateDay([.. _cluster.State.All<Node>()]));
+        builder
+            .Services.AddSingleton<IHostLifetime, NoLifetime>()
+            .AddSingleton(reader)
+            .AddSingleton(CreateDay([.. _cluster.State.All<Node>()]));
         _site = builder.Build();
         _site.MapSwarmDashboard("").AllowAnonymous();
         await _site.StartAsync();
@@ -67,7 +79,8 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     /// <summary>Opens a part of the dashboard. A service has its name instead of its id: <c>/services/shop_web</c>.</summary>
     internal async Task<Tab> OpenAsync(string hash, ViewPortOptions? screen = null, bool isDark = false)
     {
-        IEnumerable<string> parts = hash.Split('/').Select((part, i) => i == 2 ? _cluster.State.GetByName<Service>(part)?.Id ?? part : part);
+        IEnumerable<string> parts = hash.Split('/')
+            .Select((part, i) => i == 2 ? _cluster.State.GetByName<Service>(part)?.Id ?? part : part);
         Tab tab = await Tab.OpenAsync(_browser, $"{_site.Urls.Single()}/#{string.Join('/', parts)}", screen, isDark);
         await tab.SeeAsync("h1");
         await tab.SeeNoneAsync(".empty", "Loading");
@@ -78,18 +91,30 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     {
         static Annotations InShop(string name) => new() { Name = name, Labels = { [ObjectNaming.StackLabel] = "shop" } };
         ByteString data = ByteString.CopyFromUtf8("hidden");
-        await client.Networks.CreateAsync(NetworkBuilder.Overlay("shop_back").Encrypted().Internal().Label(ObjectNaming.StackLabel, "shop"));
+        await client.Networks.CreateAsync(
+            NetworkBuilder.Overlay("shop_back").Encrypted().Internal().Label(ObjectNaming.StackLabel, "shop")
+        );
         await client.Secrets.CreateAsync(new SecretSpec { Annotations = InShop("shop_password"), Data = data });
-        await client.Secrets.CreateAsync(new SecretSpec { Annotations = new Annotations { Name = "backup_key" }, Data = data });
+        await client.Secrets.CreateAsync(
+            new SecretSpec
+            {
+                Annotations = new Annotations { Name = "backup_key" },
+                Data = data,
+            }
+        );
         await client.Configs.CreateAsync(new ConfigSpec { Annotations = InShop("shop_nginx"), Data = data });
         await client.Secrets.CreateVersionAsync("backup_key", data);
         ServiceBuilder[] running =
         [
-            Create("shop_web", 12, "nginx:1.29").Container(static c => c.Config("shop_nginx"))
-                .Label(ScalingSettings.ReplicasLabel, "12..20").Label(ScalingSettings.OnLabel, "cpu=70%"),
+            Create("shop_web", 12, "nginx:1.29")
+                .Container(static c => c.Config("shop_nginx"))
+                .Label(ScalingSettings.ReplicasLabel, "12..20")
+                .Label(ScalingSettings.OnLabel, "cpu=70%"),
             Create("shop_api", 18, "shop/api:4.2").Update(parallelism: 18).Container(static c => c.Secret("shop_password")),
-            Create("shop_database", 1, "postgres:18.1").Container(static c => c.Secret("shop_password").Volume("shop_data", "/var/lib/postgresql")),
-            Create("shop_cache", 3, "redis:8.2"), Create("reports_worker", 14, "shop/reports:1.2"),
+            Create("shop_database", 1, "postgres:18.1")
+                .Container(static c => c.Secret("shop_password").Volume("shop_data", "/var/lib/postgresql")),
+            Create("shop_cache", 3, "redis:8.2"),
+            Create("reports_worker", 14, "shop/reports:1.2"),
             Create("reports_store", 2, "minio:2026.9").Container(static c => c.Volume("reports_files", "/data")),
         ];
         foreach (ServiceBuilder service in running)
@@ -116,7 +141,11 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
         double seconds = 0;
         foreach (int minute in Enumerable.Range(0, 24 * 60).Where(static m => m is < 300 or > 360))
         {
-            double cpus = 5 + (15 * Math.Exp(-Math.Pow((minute - 1080) / 170.0, 2))) + (0.8 * Math.Sin(minute / 9.0)) + (0.5 * Math.Sin(minute / 23.0));
+            double cpus =
+                5
+                + (15 * Math.Exp(-Math.Pow((minute - 1080) / 170.0, 2)))
+                + (0.8 * Math.Sin(minute / 9.0))
+                + (0.5 * Math.Sin(minute / 23.0));
             var all = new TaskUsage
             {
                 NodeId = nodes[0].Id,
@@ -135,7 +164,10 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
 internal sealed class EarlierDay(string serviceId) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+        TRequest request,
+        ClientInterceptorContext<TRequest, TResponse> context,
+        AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+    )
     {
         if (request is not ListResourcesRequest { Filters.Kind: (ScalingRecords.Kind or HostRecords.Kind) and var kind })
         {
@@ -144,19 +176,45 @@ internal sealed class EarlierDay(string serviceId) : Interceptor
 
         ScalingDecision[] decisions =
         [
-            new() { DecidedAt = After(-6), FromReplicas = 12, ToReplicas = 19, Reason = "cpu is 110% for each task, the target is 70%" },
-            new() { DecidedAt = After(-2), FromReplicas = 19, ToReplicas = 12, Reason = "cpu is 41% for each task, the target is 70%" },
+            new()
+            {
+                DecidedAt = After(-6),
+                FromReplicas = 12,
+                ToReplicas = 19,
+                Reason = "cpu is 110% for each task, the target is 70%",
+            },
+            new()
+            {
+                DecidedAt = After(-2),
+                FromReplicas = 19,
+                ToReplicas = 12,
+                Reason = "cpu is 41% for each task, the target is 70%",
+            },
         ];
         var resource = new Resource
         {
             Kind = kind,
             Annotations = new Annotations { Name = $"{kind}.{serviceId}" },
-            Payload = kind == ScalingRecords.Kind
-                ? Any.Pack(new ScalingStatus { Decisions = { decisions } })
-                : Any.Pack(new HostStatus { Host = "shop.example.com", Services = { "shop_web" }, ExpiresAt = After(61 * 24) }),
+            Payload =
+                kind == ScalingRecords.Kind
+                    ? Any.Pack(new ScalingStatus { Decisions = { decisions } })
+                    : Any.Pack(
+                        new HostStatus
+                        {
+                            Host = "shop.example.com",
+                            Services = { "shop_web" },
+                            ExpiresAt = After(61 * 24),
+                        }
+                    ),
         };
         object response = new ListResourcesResponse { Resources = { resource } };
-        return new(Task.FromResult((TResponse)response), Task.FromResult(new Metadata()), static () => default, static () => [], static () => { });
+        return new(
+            Task.FromResult((TResponse)response),
+            Task.FromResult(new Metadata()),
+            static () => default,
+            static () => [],
+            static () => { }
+        );
     }
 
     private static Timestamp After(int hours) => Timestamp.FromDateTimeOffset(TimeProvider.System.GetUtcNow().AddHours(hours));

@@ -22,8 +22,20 @@ internal sealed class ApiCluster : IAsyncDisposable
         var cluster = new ApiCluster();
         try
         {
-            cluster._nodes.AddRange(await Task.WhenAll(Enumerable.Range(1, count).Select(n =>
-                ApiNode.CreateAsync($"node{n}", cluster.Directory, $"engine.zone={(char)('a' + n - 1)}", arguments?.Invoke(n) ?? []))));
+            cluster._nodes.AddRange(
+                await Task.WhenAll(
+                    Enumerable
+                        .Range(1, count)
+                        .Select(n =>
+                            ApiNode.CreateAsync(
+                                $"node{n}",
+                                cluster.Directory,
+                                $"engine.zone={(char)('a' + n - 1)}",
+                                arguments?.Invoke(n) ?? []
+                            )
+                        )
+                )
+            );
             if (count == 2)
             {
                 await cluster[1].Engine.ConnectAsync("10.99.0.1/24", cluster[2].Engine, "10.99.0.2/24");
@@ -50,8 +62,8 @@ internal sealed class ApiCluster : IAsyncDisposable
         if (_nodes.Count == 2)
         {
             string token = (await this[1].SucceedAsync("docker swarm join-token -q worker")).Trim();
-            await this[2].SucceedAsync(
-                $"{ApiNode.WaitForJoin}\ndocker swarm join --advertise-addr 10.99.0.2 --token {token} 10.99.0.1:2377");
+            await this[2]
+                .SucceedAsync($"{ApiNode.WaitForJoin}\ndocker swarm join --advertise-addr 10.99.0.2 --token {token} 10.99.0.1:2377");
         }
     }
 

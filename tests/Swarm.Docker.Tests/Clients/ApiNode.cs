@@ -22,9 +22,19 @@ internal sealed class ApiNode : IAsyncDisposable
         Socket = Path.Combine(directory, name + ".sock");
         _arguments =
         [
-            Tool.Path("swarmd"), "--idle", "--docker-api", "unix://" + Socket, "--engine-addr", engine.Endpoint.OriginalString,
-            "--state-dir", Path.Combine(directory, name), "--hostname", name,
-            "--listen-control-api", Path.Combine(directory, name + ".control"), .. arguments,
+            Tool.Path("swarmd"),
+            "--idle",
+            "--docker-api",
+            "unix://" + Socket,
+            "--engine-addr",
+            engine.Endpoint.OriginalString,
+            "--state-dir",
+            Path.Combine(directory, name),
+            "--hostname",
+            name,
+            "--listen-control-api",
+            Path.Combine(directory, name + ".control"),
+            .. arguments,
         ];
     }
 
@@ -56,13 +66,15 @@ internal sealed class ApiNode : IAsyncDisposable
     /// <summary>Gives the machine an address that others could reach, although there are no others. Each node needs one.</summary>
     public async Task AddAddressAsync()
     {
-        string[] command = Script("""
+        string[] command = Script(
+            """
             set -e
             ip link add lan0 type veth peer name lan1
             ip address add 10.99.0.1/24 dev lan0
             ip link set lan0 up
             ip link set lan1 up
-            """);
+            """
+        );
         (await Tool.RunProgramAsync(command[0], null, command[1..])).Succeeded();
     }
 
@@ -72,7 +84,10 @@ internal sealed class ApiNode : IAsyncDisposable
         string[] command = Engine.CommandInNetwork(_arguments);
         _process = NodeProcess.StartProgram(command[0], [], command[1..]);
         await Eventually.TrueAsync(
-            $"the Docker API of {Name} responds", async () => (await RunAsync("docker version")).ExitCode == 0, () => Task.FromResult(Log));
+            $"the Docker API of {Name} responds",
+            async () => (await RunAsync("docker version")).ExitCode == 0,
+            () => Task.FromResult(Log)
+        );
     }
 
     /// <summary>Stops swarmd and starts it again.</summary>
@@ -83,12 +98,13 @@ internal sealed class ApiNode : IAsyncDisposable
     }
 
     /// <summary>Gets the environment variables with which clients find the API. They use no settings of the user.</summary>
-    public Dictionary<string, string> Environment => new()
-    {
-        ["DOCKER_HOST"] = "unix://" + Socket,
-        ["DOCKER_CONFIG"] = Directory.CreateDirectory(Path.Combine(_directory, "config")).FullName,
-        ["LC_ALL"] = "C.UTF-8",
-    };
+    public Dictionary<string, string> Environment =>
+        new()
+        {
+            ["DOCKER_HOST"] = "unix://" + Socket,
+            ["DOCKER_CONFIG"] = Directory.CreateDirectory(Path.Combine(_directory, "config")).FullName,
+            ["LC_ALL"] = "C.UTF-8",
+        };
 
     /// <summary>Gets the command line that runs a script for bash on this machine.</summary>
     public string[] Script(string text) => Engine.CommandInNetwork("bash", "-c", text);

@@ -59,12 +59,14 @@ public sealed partial class AspireApplicationTests : IAsyncLifetime
         await Eventually.TrueAsync(
             "the worker has processed the orders",
             async () => await Node.SucceedAsync($"curl -sf {Address}") == "version 1, 2 orders\n",
-            async () => (await Swarmctl.RunAsync(Socket, "service", "logs", "orders_worker")).Output + Node.Log);
+            async () => (await Swarmctl.RunAsync(Socket, "service", "logs", "orders_worker")).Output + Node.Log
+        );
         string worker = await GetTasksAsync("orders_worker");
 
         string end = Path.Combine(_cluster!.Directory, "end");
         Task<string> requests = Node.SucceedAsync(
-            $"while [ ! -e {end} ]; do curl -sS --fail --max-time 30 -o /dev/null {Address} 2>&1 && echo ok; done");
+            $"while [ ! -e {end} ]; do curl -sS --fail --max-time 30 -o /dev/null {Address} 2>&1 && echo ok; done"
+        );
         await RunAsync("deploy", "2");
         await File.WriteAllTextAsync(end, "", TestContext.Current.CancellationToken);
 
@@ -92,8 +94,17 @@ public sealed partial class AspireApplicationTests : IAsyncLifetime
         ToolResult result = await Tool.RunLongProgramAsync(
             Tool.Path("Orders.AppHost"),
             environment,
-            "--operation", "publish", "--step", step, "--output-path", _cluster!.Directory, "--clear-cache", "true",
-            "--Parameters:cache-password", "secret");
+            "--operation",
+            "publish",
+            "--step",
+            step,
+            "--output-path",
+            _cluster!.Directory,
+            "--clear-cache",
+            "true",
+            "--Parameters:cache-password",
+            "secret"
+        );
         bool isSuccessful = result.ExitCode == 0 && !result.Output.Contains("Pipeline execution failed", StringComparison.Ordinal);
         Assert.True(isSuccessful, result.Output + result.Error + Node.Log);
     }

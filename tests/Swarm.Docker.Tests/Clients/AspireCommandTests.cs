@@ -79,9 +79,13 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         CreateService("Web");
         CreateService("Worker");
         CreateAppHost();
-        await RunAsync(InstallCommands().Match(_page).Groups[1].Value
-            .Replace("--global", $"--tool-path {Tools}", StringComparison.Ordinal)
-            .Replace("package Swarm.Aspire", $"package Swarm.Aspire --version {PackedPackages.Version}", StringComparison.Ordinal));
+        await RunAsync(
+            InstallCommands()
+                .Match(_page)
+                .Groups[1]
+                .Value.Replace("--global", $"--tool-path {Tools}", StringComparison.Ordinal)
+                .Replace("package Swarm.Aspire", $"package Swarm.Aspire --version {PackedPackages.Version}", StringComparison.Ordinal)
+        );
 
         await RunAsync("aspire publish --non-interactive");
         string variables = await ReadPublishedAsync("compose.env");
@@ -97,10 +101,9 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
 
         await RunAsync("aspire deploy --non-interactive");
         await Node.SucceedAsync($"curl -sf -d apple {Address}");
-        await Eventually.TrueAsync(
-            "the worker has processed the order",
-            HasOneOrderAsync,
-            async () => (await Swarmctl.RunAsync(Socket, "service", "logs", "shop_worker")).Output + Node.Log);
+        await Eventually.TrueAsync("the worker has processed the order", HasOneOrderAsync, async () =>
+            (await Swarmctl.RunAsync(Socket, "service", "logs", "shop_worker")).Output + Node.Log
+        );
 
         // The cache has no volume. With another password, a new task without the order would replace its task.
         await RunAsync("aspire deploy --non-interactive");
@@ -132,7 +135,9 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
     {
         Directory.CreateDirectory(AppHost);
         File.WriteAllText(Path.Combine(AppHost, "Program.cs"), FirstProgram().Match(_page).Groups[1].Value);
-        File.WriteAllText(Path.Combine(AppHost, "AppHost.csproj"), $"""
+        File.WriteAllText(
+            Path.Combine(AppHost, "AppHost.csproj"),
+            $"""
             {FirstLine().Match(_page).Value}
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
@@ -145,7 +150,8 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
                 <ProjectReference Include="../Worker/Worker.csproj" />
               </ItemGroup>
             </Project>
-            """);
+            """
+        );
     }
 
     // Runs commands in the directory of the AppHost project. If a command of Aspire fails, it prints the path of its log.

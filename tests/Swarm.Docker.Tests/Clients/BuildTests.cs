@@ -44,14 +44,16 @@ public sealed class BuildTests(OneNode machine) : IClassFixture<OneNode>, IAsync
     public async Task Build_ThroughTheSocket_CreatesTheImage(string command)
     {
         // Another text prevents that the command finds the result of an earlier build.
-        string output = await machine.Node.SucceedAsync($"""
+        string output = await machine.Node.SucceedAsync(
+            $"""
             set -e
             cd build
             echo '{command}' >text
             {command} >&2
             docker run --rm --network none built:1 cat /www/index.html
             docker image rm built:1 >&2
-            """);
+            """
+        );
 
         Assert.Equal($"{command}\n{command}\n", output);
     }
@@ -64,8 +66,11 @@ public sealed class BuildTests(OneNode machine) : IClassFixture<OneNode>, IAsync
         string page = "";
         await Eventually.TrueAsync(
             "a container finds the other one",
-            async () => (page = (await machine.Node.RunAsync("cd build && docker compose exec -T client wget -q -O - http://web/")).Output).Length > 0,
-            async () => (await machine.Node.RunAsync("cd build && docker compose ps --all; docker compose logs")).Output);
+            async () =>
+                (page = (await machine.Node.RunAsync("cd build && docker compose exec -T client wget -q -O - http://web/")).Output).Length
+                > 0,
+            async () => (await machine.Node.RunAsync("cd build && docker compose ps --all; docker compose logs")).Output
+        );
 
         Assert.Equal("up\nup\n", page);
         Assert.Equal("", await machine.Node.SucceedAsync("cd build && docker compose down && docker compose ps --all --quiet"));

@@ -35,10 +35,12 @@ public sealed partial class ClientToolTests(OneNode machine) : IClassFixture<One
         Assert.Equal("All steps succeeded\n", output);
     }
 
-    private Task<string> PlayAsync() => machine.Node.SucceedAsync(
-        $"export ANSIBLE_HOME=$PWD/ansible; ansible-playbook -i localhost, -c local {Folder}/cluster.yml",
-        ("ANSIBLE_PYTHON_INTERPRETER", Python),
-        ("ANSIBLE_NOCOLOR", "1"));
+    private Task<string> PlayAsync() =>
+        machine.Node.SucceedAsync(
+            $"export ANSIBLE_HOME=$PWD/ansible; ansible-playbook -i localhost, -c local {Folder}/cluster.yml",
+            ("ANSIBLE_PYTHON_INTERPRETER", Python),
+            ("ANSIBLE_NOCOLOR", "1")
+        );
 
     [GeneratedRegex(@"changed=(\d+)")]
     private static partial Regex Changed();

@@ -19,7 +19,8 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
             Path.Combine(Tool.Root, "eng", "images.sh"),
             null,
             _cluster[1].Engine.Endpoint.OriginalString,
-            _cluster[2].Engine.Endpoint.OriginalString);
+            _cluster[2].Engine.Endpoint.OriginalString
+        );
         Assert.True(images.ExitCode == 0, images.Output + images.Error);
         await _cluster.CreateSwarmAsync();
         await Node.SucceedAsync($"cp -r {Path.Combine(Tool.Root, "tests", "Swarm.Docker.Tests", "Clients", "Application")}/. .");
@@ -48,27 +49,33 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
         await Eventually.TrueAsync(
             "the update is completed",
             async () => await Node.SucceedAsync("docker service inspect shop_api --format '{{.UpdateStatus.State}}'") == "completed\n",
-            async () => (await Node.RunAsync("docker stack ps shop --no-trunc")).Output);
+            async () => (await Node.RunAsync("docker stack ps shop --no-trunc")).Output
+        );
         await Node.SucceedAsync("docker service rollback -d shop_api");
         await UntilAsync(2, "version 1, 2 orders");
 
         // Each deployment runs the job again.
         await Eventually.TrueAsync(
             "the job is completed",
-            async () => await Node.SucceedAsync("docker stack services shop --filter name=shop_job --format '{{.Replicas}}'") == "0/1 (1/1 completed)\n",
-            async () => (await Node.RunAsync("docker stack ps shop --no-trunc")).Output);
+            async () =>
+                await Node.SucceedAsync("docker stack services shop --filter name=shop_job --format '{{.Replicas}}'")
+                == "0/1 (1/1 completed)\n",
+            async () => (await Node.RunAsync("docker stack ps shop --no-trunc")).Output
+        );
 
         await Node.SucceedAsync("docker stack rm shop");
-        string left = await Node.SucceedAsync("""
+        string left = await Node.SucceedAsync(
+            """
             docker stack ls --format '{{.Name}}'
             docker secret ls -q
             docker config ls -q
             docker network ls -q --filter label=com.docker.stack.namespace=shop
-            """);
+            """
+        );
         Assert.Equal("", left);
-        await Eventually.TrueAsync(
-            "the containers are removed",
-            async () => (await Node.SucceedAsync("docker ps -aq") + await _cluster![2].SucceedAsync("docker ps -aq")).Length == 0);
+        await Eventually.TrueAsync("the containers are removed", async () =>
+            (await Node.SucceedAsync("docker ps -aq") + await _cluster![2].SucceedAsync("docker ps -aq")).Length == 0
+        );
     }
 
     private Task<string> DeployAsync(string version) =>
@@ -86,6 +93,7 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
                 last = (await _cluster![machine].RunAsync(script)).Output;
                 return last == string.Concat(Enumerable.Repeat(page + "\n", 4));
             },
-            async () => last + (await Node.RunAsync("docker stack ps shop --no-trunc")).Output + Node.Log);
+            async () => last + (await Node.RunAsync("docker stack ps shop --no-trunc")).Output + Node.Log
+        );
     }
 }

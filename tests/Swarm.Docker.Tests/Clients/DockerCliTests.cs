@@ -25,8 +25,7 @@ public sealed class DockerCliTests
     [Fact]
     public async Task Tour_WithTheDockerCommandOnce_EndsWithZero()
     {
-        ToolResult tour = await Tool.RunLongProgramAsync(
-            Path.Combine(Tool.Root, "run.sh"), null, "--docker-cli", "--once", "--no-compile");
+        ToolResult tour = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "run.sh"), null, "--docker-cli", "--once", "--no-compile");
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps succeeded", tour.Output, StringComparison.Ordinal);
@@ -43,14 +42,16 @@ public sealed class DockerCliTests
             directory.FullName,
             ("/run/swarm/", directory.FullName + "/"),
             ("8080:80 nginx", $"8080:80 --no-resolve-image {PrivateEngine.Image} web"),
-            ("image: nginx", $"image: {PrivateEngine.Image}\n    command: web"));
+            ("image: nginx", $"image: {PrivateEngine.Image}\n    command: web")
+        );
 
         // The page starts the node itself, with the engine in DOCKER_HOST.
         await File.WriteAllTextAsync(Path.Combine(directory.FullName, "bin", "swarmd"), $"#!/bin/sh\nexec {Swarmd(directory)} \"$@\"\n");
         await machine.SucceedAsync(
             EndJobs + script,
             ("DOCKER_HOST", machine.Engine.Endpoint.OriginalString),
-            ("SWARM_SOCKET", Path.Combine(directory.FullName, "control.sock")));
+            ("SWARM_SOCKET", Path.Combine(directory.FullName, "control.sock"))
+        );
         directory.Delete(recursive: true);
     }
 
@@ -64,17 +65,25 @@ public sealed class DockerCliTests
         string dockerHost = docker.Engine.Endpoint.OriginalString;
         await docker.SucceedAsync("docker swarm init --advertise-addr 192.0.2.1", ("DOCKER_HOST", dockerHost));
         await docker.SucceedAsync(
-            $"docker service create --name web --replicas 2 --no-resolve-image {PrivateEngine.Image}", ("DOCKER_HOST", dockerHost));
+            $"docker service create --name web --replicas 2 --no-resolve-image {PrivateEngine.Image}",
+            ("DOCKER_HOST", dockerHost)
+        );
 
-        string[] blocks = [.. DocumentedShell.Blocks(Page, "Move from Docker's Swarm mode")
-            .Select(b => b.Replace("/run/swarm/", directory.FullName + "/", StringComparison.Ordinal))];
+        string[] blocks =
+        [
+            .. DocumentedShell
+                .Blocks(Page, "Move from Docker's Swarm mode")
+                .Select(b => b.Replace("/run/swarm/", directory.FullName + "/", StringComparison.Ordinal)),
+        ];
         string token = (await docker.SucceedAsync(blocks[0], ("DOCKER_HOST", dockerHost))).Trim();
         Assert.StartsWith("SWMTKN-1-", token, StringComparison.Ordinal);
 
         // The node that replaces the engine as a worker. It runs on the machine of this engine, until the script below ends.
         DirectoryInfo own = directory.CreateSubdirectory("docker-1");
         string replacement = Path.Combine(directory.FullName, "replacement.sh");
-        await File.WriteAllTextAsync(replacement, $$$"""
+        await File.WriteAllTextAsync(
+            replacement,
+            $$$"""
             {{{EndJobs}}}
             set -eu
             export DOCKER_HOST={{{dockerHost}}}
@@ -85,7 +94,8 @@ public sealed class DockerCliTests
             wait_until 'docker -H unix://{{{own.FullName}}}/docker.sock version >/dev/null 2>&1'
             {{{InOwnDirectory(blocks[7]).Replace("SWMTKN-1-...", "$1", StringComparison.Ordinal)}}}
             wait
-            """);
+            """
+        );
         string script = $$$"""
             set -eu
             {{{ApiNode.WaitForJoin}}}
@@ -126,7 +136,9 @@ public sealed class DockerCliTests
     public async Task Join_ThatContinuesInTheBackground_IsAwaited(string state, string role)
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("swarm-join-");
-        await File.WriteAllTextAsync(Path.Combine(directory.FullName, "docker"), $$$"""
+        await File.WriteAllTextAsync(
+            Path.Combine(directory.FullName, "docker"),
+            $$$"""
             #!/usr/bin/env bash
             case "$*" in
               '-H host swarm join manager')
@@ -136,15 +148,21 @@ public sealed class DockerCliTests
               '-H host node ls') ;;
               *) exit 2 ;;
             esac
-            """);
+            """
+        );
 
-        ToolResult join = await Tool.RunProgramAsync("bash", null, "-euc", $"""
+        ToolResult join = await Tool.RunProgramAsync(
+            "bash",
+            null,
+            "-euc",
+            $"""
             cd '{directory.FullName}'
             chmod +x docker
             PATH=$PWD:$PATH
             {ApiNode.WaitForJoin}
             docker -H host swarm join manager
-            """);
+            """
+        );
 
         Assert.Equal($"This node joined a swarm as a {role}.\n", join.Succeeded().Output);
         directory.Delete(recursive: true);

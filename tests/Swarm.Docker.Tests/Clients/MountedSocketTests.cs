@@ -69,7 +69,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
             networks:
               agents: { driver: overlay, attachable: true }
             """,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await Node.SucceedAsync("docker stack deploy --resolve-image never --compose-file tools.yml tools");
         string agent = await FindContainerAsync("tools_agent");
         string proxy = await FindContainerAsync("tools_proxy");
@@ -95,7 +96,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
         await Eventually.TrueAsync(
             $"{service} runs",
             async () => (found = (await Node.RunAsync($"docker ps --quiet --filter name={service}")).Output.Trim()).Length > 0,
-            async () => (await Node.RunAsync("docker stack ps tools --no-trunc")).Output);
+            async () => (await Node.RunAsync("docker stack ps tools --no-trunc")).Output
+        );
         return found;
     }
 
@@ -118,7 +120,9 @@ public sealed class MountedSocketTests : IAsyncLifetime
             Assert.NotEmpty(Text(swarm["NodeID"]));
             JsonNode container = await ReadAsync(client, $"/v1.41/containers/{agent}/json");
             JsonNode network = await ReadAsync(
-                client, $"/v1.41/networks/{container["NetworkSettings"]!["Networks"]!["tools_agents"]!["NetworkID"]}");
+                client,
+                $"/v1.41/networks/{container["NetworkSettings"]!["Networks"]!["tools_agents"]!["NetworkID"]}"
+            );
             Assert.Equal(("tools_agents", "swarm", false), (Text(network["Name"]), Text(network["Scope"]), (bool)network["Ingress"]!));
             foreach (string list in new[] { "nodes", "tasks", "services", "images/json", "containers/json?all=1" })
             {
@@ -143,7 +147,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
         spec["TaskTemplate"]!["ForceUpdate"] = (int)spec["TaskTemplate"]!["ForceUpdate"]! + 1;
         using HttpResponseMessage updated = await tool.PostAsync(
             $"/v1.41/services/{service["ID"]}/update?version={service["Version"]!["Index"]}",
-            new StringContent(spec.ToJsonString(), Encoding.UTF8, "application/json"));
+            new StringContent(spec.ToJsonString(), Encoding.UTF8, "application/json")
+        );
         Assert.Equal(HttpStatusCode.OK, updated.StatusCode);
         using var reader = new StreamReader(events);
         Assert.Contains("\"Action\":\"update\"", await reader.ReadLineAsync(), StringComparison.Ordinal);
@@ -155,22 +160,26 @@ public sealed class MountedSocketTests : IAsyncLifetime
             docker service update --detach=false --quiet --no-resolve-image --image swarm-test:latest tools_web
             docker service ls --filter name=tools_web --format '{{.Replicas}}'
             """,
-            ("TOOL", "unix://" + socket));
+            ("TOOL", "unix://" + socket)
+        );
         Assert.Equal($"tools_web\n{replicas}/{replicas}\n", output);
     }
 
-    private static HttpClient Connect(string socket) => new(new SocketsHttpHandler
-    {
-        ConnectCallback = async (_, stop) =>
+    private static HttpClient Connect(string socket) =>
+        new(
+            new SocketsHttpHandler
+            {
+                ConnectCallback = async (_, stop) =>
+                {
+                    var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+                    await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
+                    return new NetworkStream(connection, ownsSocket: true);
+                },
+            }
+        )
         {
-            var connection = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-            await connection.ConnectAsync(new UnixDomainSocketEndPoint(socket), stop);
-            return new NetworkStream(connection, ownsSocket: true);
-        },
-    })
-    {
-        BaseAddress = new Uri("http://docker"),
-    };
+            BaseAddress = new Uri("http://docker"),
+        };
 
     private static async Task<JsonNode> ReadAsync(HttpClient client, string path) => JsonNode.Parse(await client.GetStringAsync(path))!;
 
@@ -190,7 +199,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
                 relabel_configs:
                   - { source_labels: [__meta_dockerswarm_service_name], regex: tools_web, action: keep }
                   - { source_labels: [__meta_dockerswarm_task_desired_state], regex: running, action: keep }
-            """);
+            """
+        );
 
         // test.sh downloads the package.
         string downloaded = Path.Combine(Tool.Root, "artifacts", "tools", "prometheus", "usr", "bin", "prometheus");
@@ -198,24 +208,31 @@ public sealed class MountedSocketTests : IAsyncLifetime
             File.Exists(downloaded) ? downloaded : "prometheus",
             $"--config.file={Path.Combine(_directory, "prometheus.yml")}",
             $"--storage.tsdb.path={Path.Combine(_directory, "prometheus")}",
-            "--web.listen-address=127.0.0.1:9090");
+            "--web.listen-address=127.0.0.1:9090"
+        );
         return NodeProcess.StartProgram(command[0], [], command[1..]);
     }
 
-    private Task WaitForTargetsAsync(NodeProcess prometheus, int count) => Eventually.TrueAsync(
-        string.Create(CultureInfo.InvariantCulture, $"Prometheus finds {count} tasks"),
-        async () =>
-        {
-            ToolResult result = await Node.RunAsync("curl --silent --fail 'http://127.0.0.1:9090/api/v1/targets?state=active'");
-            if (result.ExitCode != 0)
+    private Task WaitForTargetsAsync(NodeProcess prometheus, int count) =>
+        Eventually.TrueAsync(
+            string.Create(CultureInfo.InvariantCulture, $"Prometheus finds {count} tasks"),
+            async () =>
             {
-                return false;
-            }
+                ToolResult result = await Node.RunAsync("curl --silent --fail 'http://127.0.0.1:9090/api/v1/targets?state=active'");
+                if (result.ExitCode != 0)
+                {
+                    return false;
+                }
 
-            using var targets = JsonDocument.Parse(result.Output);
-            return targets.RootElement.GetProperty("data").GetProperty("activeTargets").EnumerateArray()
-                .Select(static t => t.GetProperty("discoveredLabels").GetProperty("__meta_dockerswarm_task_id").GetString())
-                .Distinct().Count() == count;
-        },
-        () => Task.FromResult(prometheus.Output));
+                using var targets = JsonDocument.Parse(result.Output);
+                return targets
+                        .RootElement.GetProperty("data")
+                        .GetProperty("activeTargets")
+                        .EnumerateArray()
+                        .Select(static t => t.GetProperty("discoveredLabels").GetProperty("__meta_dockerswarm_task_id").GetString())
+                        .Distinct()
+                        .Count() == count;
+            },
+            () => Task.FromResult(prometheus.Output)
+        );
 }

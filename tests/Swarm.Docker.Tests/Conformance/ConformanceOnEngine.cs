@@ -22,7 +22,8 @@ public sealed class ConformanceOnEngine : IAsyncLifetime
     private DockerClient? _others;
 
     /// <summary>The names of all cases.</summary>
-    public static IReadOnlyList<string> Names { get; } = [.. Cases(new DockerTarget(null!, null!, Path.GetTempPath(), "")).Select(static one => one.Name)];
+    public static IReadOnlyList<string> Names { get; } =
+    [.. Cases(new DockerTarget(null!, null!, Path.GetTempPath(), "")).Select(static one => one.Name)];
 
     internal DockerClient Others => _others!;
 
@@ -84,7 +85,13 @@ public sealed class ConformanceOnEngine : IAsyncLifetime
     private async Task AddForeignAsync(string name, Dictionary<string, string> labels)
     {
         CreateContainerResponse made = await Others.Containers.CreateContainerAsync(
-            new CreateContainerParameters { Name = name, Image = PrivateEngine.Image, Labels = labels });
+            new CreateContainerParameters
+            {
+                Name = name,
+                Image = PrivateEngine.Image,
+                Labels = labels,
+            }
+        );
         await Others.Containers.StartContainerAsync(made.ID, new ContainerStartParameters());
         Foreign.Add(await Others.Containers.InspectContainerAsync(made.ID));
     }

@@ -25,7 +25,9 @@ public sealed class ConformanceTests(ConformanceOnEngine engine) : IClassFixture
         foreach (ContainerInspectResponse before in engine.Foreign)
         {
             ContainerInspectResponse now = await engine.Others.Containers.InspectContainerAsync(
-                before.ID, TestContext.Current.CancellationToken);
+                before.ID,
+                TestContext.Current.CancellationToken
+            );
             Assert.Equal((true, before.State!.StartedAt, before.State.Pid), (now.State!.Running, now.State.StartedAt, now.State.Pid));
         }
 
@@ -33,7 +35,9 @@ public sealed class ConformanceTests(ConformanceOnEngine engine) : IClassFixture
         var all = new ContainersListParameters { All = true };
         Assert.Equal(
             engine.Foreign.Select(static container => container.ID).Order(),
-            (await engine.Others.Containers.ListContainersAsync(all, TestContext.Current.CancellationToken)).Select(static c => c.ID).Order(
-                ));
+            (await engine.Others.Containers.ListContainersAsync(all, TestContext.Current.CancellationToken))
+                .Select(static c => c.ID)
+                .Order()
+        );
     }
 }

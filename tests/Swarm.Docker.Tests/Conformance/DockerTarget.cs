@@ -10,9 +10,9 @@ using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
 using Swarm.Runtime.Testing;
-using Resources = Swarm.Api.Resources;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
+using Resources = Swarm.Api.Resources;
 using SecretReference = Swarm.Api.SecretReference;
 using TaskSpec = Swarm.Api.TaskSpec;
 
@@ -35,12 +35,19 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
 
     private string Secrets => Path.Combine(place, "secrets", nodeId);
 
-    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new DockerExecutor(
-        new DockerExecutorOptions
-        {
-            Endpoint = endpoint, NodeId = nodeId, SecretsDirectory = Secrets, ReconnectDelay = TimeSpan.FromMilliseconds(50),
-            CallTimeout = TestLimits.Hang,
-        }));
+    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) =>
+        new(
+            new DockerExecutor(
+                new DockerExecutorOptions
+                {
+                    Endpoint = endpoint,
+                    NodeId = nodeId,
+                    SecretsDirectory = Secrets,
+                    ReconnectDelay = TimeSpan.FromMilliseconds(50),
+                    CallTimeout = TestLimits.Hang,
+                }
+            )
+        );
 
     public ValueTask DetachAsync(IExecutor executor, CancellationToken cancellationToken) => ((DockerExecutor)executor).DisposeAsync();
 
@@ -51,7 +58,15 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         {
             Image = work.CannotBePrepared ? "No Such:Reference" : PrivateEngine.Image,
             Command = { "/bin/sh", "-c", Script(work) },
-            Mounts = { new Api.Mount { Type = Api.Mount.Types.Type.Bind, Source = starts, Target = Inside } },
+            Mounts =
+            {
+                new Api.Mount
+                {
+                    Type = Api.Mount.Types.Type.Bind,
+                    Source = starts,
+                    Target = Inside,
+                },
+            },
         };
         if (work.StopGracePeriod is { } grace)
         {
@@ -61,7 +76,13 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         if (work.SecretId is { } secret)
         {
             container.Secrets.Add(
-                new SecretReference { SecretId = secret, SecretName = secret, File = new FileTarget { Name = secret, Mode = 0x100 } });
+                new SecretReference
+                {
+                    SecretId = secret,
+                    SecretName = secret,
+                    File = new FileTarget { Name = secret, Mode = 0x100 },
+                }
+            );
         }
 
         var task = new TaskSpec { Container = container };
@@ -116,12 +137,14 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
 
         script.Append(work.Port is { } port ? string.Create(CultureInfo.InvariantCulture, $"httpd -p {port} -h /tmp\n") : "");
         script.Append(CultureInfo.InvariantCulture, $"echo started >> {Inside}/all\n");
-        script.Append(work switch
-        {
-            { ExceedsMemoryLimit: true } => "exec dd if=/dev/zero of=/dev/null bs=256M count=1",
-            { ExitCode: { } code } => $"exit {code}",
-            _ => "while :; do sleep 3600 & wait $!; done",
-        });
+        script.Append(
+            work switch
+            {
+                { ExceedsMemoryLimit: true } => "exec dd if=/dev/zero of=/dev/null bs=256M count=1",
+                { ExitCode: { } code } => $"exit {code}",
+                _ => "while :; do sleep 3600 & wait $!; done",
+            }
+        );
         return script.ToString();
     }
 }

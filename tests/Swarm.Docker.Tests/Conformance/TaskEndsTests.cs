@@ -7,8 +7,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using Resources = Swarm.Api.Resources;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
+using Resources = Swarm.Api.Resources;
 
 namespace Swarm.Docker.Tests.Conformance;
 
@@ -27,23 +27,30 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
     public async Task Healthcheck_StartsOnceHealthy_FailsOnceUnhealthy()
     {
         ITaskController task = On.Controller(EngineUnderTest.TaskOf("health", c =>
-        {
-            c.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Bind, Source = _place.FullName, Target = "/place" });
-            c.Healthcheck = new HealthConfig
             {
-                Test = { "CMD-SHELL", "cat /place/healthy" },
-                Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
-                Timeout = Duration.FromTimeSpan(TestLimits.Hang),
-                StartPeriod = Duration.FromTimeSpan(TimeSpan.FromHours(1)),
-                Retries = 2,
-            };
-        }));
+                c.Mounts.Add(
+                    new Api.Mount
+                    {
+                        Type = Api.Mount.Types.Type.Bind,
+                        Source = _place.FullName,
+                        Target = "/place",
+                    }
+                );
+                c.Healthcheck = new HealthConfig
+                {
+                    Test = { "CMD-SHELL", "cat /place/healthy" },
+                    Interval = Duration.FromTimeSpan(TimeSpan.FromMilliseconds(200)),
+                    Timeout = Duration.FromTimeSpan(TestLimits.Hang),
+                    StartPeriod = Duration.FromTimeSpan(TimeSpan.FromHours(1)),
+                    Retries = 2,
+                };
+            }));
         await task.PrepareAsync(Cancel);
         JsonElement check = (await RawAsync("/containers/web.1.health/json")).GetProperty("Config").GetProperty("Healthcheck");
         Assert.Equal(
             (200_000_000, TestLimits.HangSeconds * 1_000_000_000L, 3_600_000_000_000),
-            (check.GetProperty("Interval").GetInt64(), check.GetProperty("Timeout").GetInt64(), check.GetProperty("StartPeriod").GetInt64(
-                )));
+            (check.GetProperty("Interval").GetInt64(), check.GetProperty("Timeout").GetInt64(), check.GetProperty("StartPeriod").GetInt64())
+        );
 
         Task start = task.StartAsync(Cancel);
         await WaitUntilAsync(static state => state.Health?.Log?.Count > 0);
@@ -69,7 +76,14 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
         // lost.
         ClusterTask hungry = EngineUnderTest.TaskOf("hungry", c =>
         {
-            c.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Bind, Source = _place.FullName, Target = "/place" });
+            c.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = Api.Mount.Types.Type.Bind,
+                    Source = _place.FullName,
+                    Target = "/place",
+                }
+            );
             c.Args.Add(["sh", "-c", "until [ -e /place/go ]; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=256M count=1"]);
         });
         hungry.Spec.Resources = new ResourceRequirements { Limits = new Resources { MemoryBytes = 16 << 20 } };
@@ -124,7 +138,13 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
     private async Task<JsonElement> RawAsync(string path)
     {
         var answer = await On.Engine.InNetworkAsync(
-            Cancel, "curl", "-s", "--unix-socket", On.Engine.Endpoint.AbsolutePath, "http://engine" + path);
+            Cancel,
+            "curl",
+            "-s",
+            "--unix-socket",
+            On.Engine.Endpoint.AbsolutePath,
+            "http://engine" + path
+        );
         using JsonDocument document = JsonDocument.Parse(answer.Output);
         return document.RootElement.Clone();
     }

@@ -79,14 +79,19 @@ internal sealed class EngineCluster : IAsyncDisposable
     {
         IReadOnlyList<ByteString> secrets = Manager.NetworkKeyRing.CreateSecrets(static () => RandomNumberGenerator.GetBytes(16));
         return _manager!.Manager!.Writer.SubmitAsync(
-            "test", tx => tx.Update(Manager.NetworkKeyRing.Renew(tx.All<Cluster>().Single(), secrets, replaceOldest: true)), Cancel);
+            "test",
+            tx => tx.Update(Manager.NetworkKeyRing.Renew(tx.All<Cluster>().Single(), secrets, replaceOldest: true)),
+            Cancel
+        );
     }
 
     /// <summary>Waits until an engine has another member in its gossip.</summary>
-    public Task KnowsAsync(int engine, string address) => Eventually.TrueAsync(
-        $"engine{engine} knows {address}",
-        () => Task.FromResult(LogOf(engine).Contains($"/{address}, joined gossip cluster", StringComparison.Ordinal)),
-        () => Task.FromResult(LogOf(engine)));
+    public Task KnowsAsync(int engine, string address) =>
+        Eventually.TrueAsync(
+            $"engine{engine} knows {address}",
+            () => Task.FromResult(LogOf(engine).Contains($"/{address}, joined gossip cluster", StringComparison.Ordinal)),
+            () => Task.FromResult(LogOf(engine))
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -138,14 +143,20 @@ internal sealed class EngineCluster : IAsyncDisposable
     {
         var mailboxes = new ThreadPoolMailboxFactory();
         _manager = new SwarmNode(
-            new SwarmNodeOptions { Hostname = "manager", Listen = $"{ManagerAddress}:4242", StartTimeout = TestLimits.Hang },
+            new SwarmNodeOptions
+            {
+                Hostname = "manager",
+                Listen = $"{ManagerAddress}:4242",
+                StartTimeout = TestLimits.Hang,
+            },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(mailboxes)],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),
                 Mailboxes = mailboxes,
-            });
+            }
+        );
         await _manager.StartAsync(Cancel);
         await Eventually.TrueAsync("the cluster has network keys", () => Task.FromResult(Cluster.NetworkBootstrapKeys.Count > 0));
     }

@@ -79,18 +79,19 @@ internal sealed class RecordingMember : IAsyncDisposable
         }
     }
 
-    private Task TickAsync() => GuardAsync(async () =>
-    {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (await timer.WaitForNextTickAsync(_stopping.Token))
+    private Task TickAsync() =>
+        GuardAsync(async () =>
         {
-            Step(machine =>
+            using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+            while (await timer.WaitForNextTickAsync(_stopping.Token))
             {
-                machine.OnTimer(DateTimeOffset.UtcNow);
-                return true;
-            });
-        }
-    });
+                Step(machine =>
+                {
+                    machine.OnTimer(DateTimeOffset.UtcNow);
+                    return true;
+                });
+            }
+        });
 
     private async Task ReceiveAsync()
     {

@@ -20,7 +20,8 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
     {
         var parameters = new CreateContainerParameters
         {
-            Image = PrivateEngine.Image, HostConfig = new HostConfig { NetworkMode = network },
+            Image = PrivateEngine.Image,
+            HostConfig = new HostConfig { NetworkMode = network },
         };
         if (address.Length > 0)
         {
@@ -43,8 +44,13 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
     {
         var parameters = new CreateContainerParameters
         {
-            Name = name, Image = PrivateEngine.Image,
-            HostConfig = new HostConfig { NetworkMode = network, RestartPolicy = new RestartPolicy { Name = RestartPolicyKind.Always } },
+            Name = name,
+            Image = PrivateEngine.Image,
+            HostConfig = new HostConfig
+            {
+                NetworkMode = network,
+                RestartPolicy = new RestartPolicy { Name = RestartPolicyKind.Always },
+            },
         };
         await _client.Containers.StartContainerAsync((await _client.Containers.CreateContainerAsync(parameters, Cancel)).ID, null, Cancel);
     }
@@ -61,17 +67,24 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
 
     /// <summary>Gets the running containers of a service.</summary>
     public async Task<IReadOnlyList<string>> FindAllAsync(string service) =>
-    [
-        .. (await _client.Containers.ListContainersAsync(new ContainersListParameters(), Cancel))
-            .Where(c => c.Labels.TryGetValue("com.docker.swarm.service.name", out string? name) && name == service).Select(static c => c.ID),
-    ];
+        [
+            .. (await _client.Containers.ListContainersAsync(new ContainersListParameters(), Cancel))
+                .Where(c => c.Labels.TryGetValue("com.docker.swarm.service.name", out string? name) && name == service)
+                .Select(static c => c.ID),
+        ];
 
     /// <summary>Deletes the network link of a container that has an address.</summary>
     public async Task DeleteLinkAsync(string container, string address)
     {
         string sandbox = (await _client.Containers.InspectContainerAsync(container, Cancel)).NetworkSettings!.SandboxKey;
         CommandResult deleted = await engine.InNetworkAsync(
-            Cancel, "nsenter", "--net=" + sandbox, "sh", "-c", $"ip link delete $(ip -o address | grep -F 'inet {address}/' | cut -d ' ' -f 2)");
+            Cancel,
+            "nsenter",
+            "--net=" + sandbox,
+            "sh",
+            "-c",
+            $"ip link delete $(ip -o address | grep -F 'inet {address}/' | cut -d ' ' -f 2)"
+        );
         Assert.Equal((0, ""), (deleted.ExitCode, deleted.Error));
     }
 
@@ -80,17 +93,31 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
     {
         ContainerInspectResponse found = await _client.Containers.InspectContainerAsync(container, Cancel);
         string requests = await ExecuteAsync(
-            container, "sh", "-c", $"exec 2>&1; set -x; timeout 5 nslookup {service}; timeout 5 wget -q -O - http://{address}/");
+            container,
+            "sh",
+            "-c",
+            $"exec 2>&1; set -x; timeout 5 nslookup {service}; timeout 5 wget -q -O - http://{address}/"
+        );
         CommandResult kernel = await engine.InNetworkAsync(
-            Cancel, "nsenter", "--net=" + found.NetworkSettings!.SandboxKey, "sh", "-c",
-            "exec 2>&1; set -x; ip -brief address; ip route; ip neighbour; iptables -t nat -S");
+            Cancel,
+            "nsenter",
+            "--net=" + found.NetworkSettings!.SandboxKey,
+            "sh",
+            "-c",
+            "exec 2>&1; set -x; ip -brief address; ip route; ip neighbour; iptables -t nat -S"
+        );
         return $"container {container} with the DNS servers {string.Join(' ', found.HostConfig!.DNS ?? [])}:\n{requests}{kernel.Output}{kernel.Error}";
     }
 
     /// <summary>Runs a command in a container, and returns its output.</summary>
     public async Task<string> ExecuteAsync(string container, params string[] command)
     {
-        var parameters = new ContainerExecCreateParameters { AttachStdout = true, AttachStderr = true, Cmd = command };
+        var parameters = new ContainerExecCreateParameters
+        {
+            AttachStdout = true,
+            AttachStderr = true,
+            Cmd = command,
+        };
         ContainerExecCreateResponse exec = await _client.Exec.CreateContainerExecAsync(container, parameters, Cancel);
         using MultiplexedStream stream = await _client.Exec.StartContainerExecAsync(exec.ID, new ContainerExecStartParameters(), Cancel);
         (string output, string error) = await stream.ReadOutputToEndAsync(Cancel);

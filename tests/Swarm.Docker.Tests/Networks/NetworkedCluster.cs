@@ -45,19 +45,30 @@ public sealed class NetworkedCluster : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        await Task.WhenAll(Enumerable.Range(0, 2).Select(async node =>
-        {
-            PrivateEngine engine = await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = $"host{node}" }, Cancel);
-            (_engines[node], _containers[node]) = (engine, new EngineContainers(engine));
-        }));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 2)
+                .Select(async node =>
+                {
+                    PrivateEngine engine = await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = $"host{node}" }, Cancel);
+                    (_engines[node], _containers[node]) = (engine, new EngineContainers(engine));
+                })
+        );
         await Engine(0).ConnectAsync(AddressOf(0) + "/24", Engine(1), AddressOf(1) + "/24", Cancel);
         await StartNodeAsync(0);
         await StartNodeAsync(1);
         await Eventually.TrueAsync("two nodes are READY", async () =>
-            (await Client.Nodes.ListAsync(cancellationToken: Cancel)).Count(static n => n.Status.State == NodeStatus.Types.State.Ready) == 2);
+            (await Client.Nodes.ListAsync(cancellationToken: Cancel)).Count(static n => n.Status.State == NodeStatus.Types.State.Ready) == 2
+        );
 
         Network back = await Client.Networks.CreateAsync(
-            new NetworkSpec { Annotations = new Annotations { Name = Back }, Attachable = true }, Cancel);
+            new NetworkSpec
+            {
+                Annotations = new Annotations { Name = Back },
+                Attachable = true,
+            },
+            Cancel
+        );
         var container = new ContainerSpec { Image = PrivateEngine.Image, Args = { "web" } };
         var spec = new ServiceSpec
         {
@@ -69,7 +80,13 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 Networks = { new NetworkAttachmentConfig { Target = back.Id } },
                 Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, Delay = new Duration() },
             },
-            Endpoint = new EndpointSpec { Ports = { new PortConfig { PublishedPort = PublishedPort, TargetPort = 80 } } },
+            Endpoint = new EndpointSpec
+            {
+                Ports =
+                {
+                    new PortConfig { PublishedPort = PublishedPort, TargetPort = 80 },
+                },
+            },
         };
         await Client.Services.CreateAsync(spec, cancellationToken: Cancel);
         await UntilServiceRunsAsync();
@@ -105,29 +122,43 @@ public sealed class NetworkedCluster : IAsyncLifetime
     }
 
     /// <summary>Waits until each node runs a task of the service.</summary>
-    public Task UntilServiceRunsAsync() => Eventually.TrueAsync(
-        "both tasks of the service run",
-        async () => (await TasksAsync()).Count(static t =>
-            t.ServiceId.Length > 0 && t.Status.State == TaskState.Running && t.DesiredState == TaskState.Running) == 2,
-        async () => string.Join('\n', (await TasksAsync()).Select(static t => $"{t.Id} on {t.NodeId}: {t.Status.State} {t.Status.Message} {t.Status.Err}")));
+    public Task UntilServiceRunsAsync() =>
+        Eventually.TrueAsync(
+            "both tasks of the service run",
+            async () =>
+                (await TasksAsync()).Count(static t =>
+                    t.ServiceId.Length > 0 && t.Status.State == TaskState.Running && t.DesiredState == TaskState.Running
+                ) == 2,
+            async () =>
+                string.Join(
+                    '\n',
+                    (await TasksAsync()).Select(static t => $"{t.Id} on {t.NodeId}: {t.Status.State} {t.Status.Message} {t.Status.Err}")
+                )
+        );
 
     /// <summary>Gets the number of tasks that only hold the addresses of users' containers.</summary>
     public async Task<int> CountAttachmentsAsync() => (await TasksAsync()).Count(static t => t.Spec.Attachment is not null);
 
     /// <summary>Waits until the managers know the id of a user's container.</summary>
-    public Task UntilKnownAsync(string container) => Eventually.TrueAsync(
-        $"the managers know the container {container}",
-        async () => (await TasksAsync()).Any(t => t.Spec.Attachment is not null && t.Status.Container?.ContainerId == container));
+    public Task UntilKnownAsync(string container) =>
+        Eventually.TrueAsync($"the managers know the container {container}", async () =>
+            (await TasksAsync()).Any(t => t.Spec.Attachment is not null && t.Status.Container?.ContainerId == container)
+        );
 
     /// <summary>Waits until requests from a machine to the published port reach both tasks.</summary>
-    public Task UntilPublishedAsync(int node) => UntilBothRespondAsync($"port {PublishedPort} of host{node}", async () =>
-        (await Engine(node).InNetworkAsync(Cancel, "curl", "-s", "--max-time", "5", $"http://{AddressOf(node)}:{PublishedPort}/")).Output);
+    public Task UntilPublishedAsync(int node) =>
+        UntilBothRespondAsync($"port {PublishedPort} of host{node}", async () =>
+            (
+                await Engine(node).InNetworkAsync(Cancel, "curl", "-s", "--max-time", "5", $"http://{AddressOf(node)}:{PublishedPort}/")
+            ).Output
+        );
 
     /// <summary>Waits until requests from a container to the name of the service reach both tasks.</summary>
     /// <remarks>The option -T of wget crashes in Debian 12.</remarks>
-    public Task UntilReachableAsync(int node, string container) => UntilBothRespondAsync(
-        $"{Web} in container {container}",
-        () => Containers(node).ExecuteAsync(container, "timeout", "5", "wget", "-q", "-O", "-", $"http://{Web}/"));
+    public Task UntilReachableAsync(int node, string container) =>
+        UntilBothRespondAsync($"{Web} in container {container}", () =>
+            Containers(node).ExecuteAsync(container, "timeout", "5", "wget", "-q", "-O", "-", $"http://{Web}/")
+        );
 
     private static string AddressOf(int node) => $"10.99.0.{node + 1}";
 
@@ -142,14 +173,18 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 last = await request();
                 return last.StartsWith("container ", StringComparison.Ordinal) && pages.Add(last) && pages.Count == 2;
             },
-            async () => $"pages: {string.Join(' ', pages)}, last response: {last}\n{await DescribeAsync()}");
+            async () => $"pages: {string.Join(' ', pages)}, last response: {last}\n{await DescribeAsync()}"
+        );
     }
 
     private async Task<string> DescribeAsync()
     {
         List<string> lines = [.. _warnings.TakeLast(40)];
-        lines.AddRange((await Client.Nodes.ListAsync(cancellationToken: Cancel)).Select(static n =>
-            $"balancers of {n.Description.Hostname}: {string.Join(' ', n.Attachments.SelectMany(static a => a.Addresses))}"));
+        lines.AddRange(
+            (await Client.Nodes.ListAsync(cancellationToken: Cancel)).Select(static n =>
+                $"balancers of {n.Description.Hostname}: {string.Join(' ', n.Attachments.SelectMany(static a => a.Addresses))}"
+            )
+        );
         Service web = (await Client.Services.ListAsync(cancellationToken: Cancel)).Single();
         string address = web.Endpoint.VirtualIps.Single(v => v.NetworkId == web.Spec.Task.Networks[0].Target).Addr.Split('/')[0];
         for (int node = 0; node < 2; node++)
@@ -170,8 +205,8 @@ public sealed class NetworkedCluster : IAsyncLifetime
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         string name = $"host{node}";
         builder.Logging.AddProvider(new WarningLog(name, _warnings));
-        builder.Services
-            .AddSwarmNode(o =>
+        builder
+            .Services.AddSwarmNode(o =>
             {
                 o.Hostname = name;
                 o.StateDirectory = Path.Combine(_home, name);
@@ -193,7 +228,8 @@ public sealed class NetworkedCluster : IAsyncLifetime
             using NetworkNamespace machine = NetworkNamespace.Open(Engine(node).NetworkNamespace);
             var options = new NodeNetworksOptions
             {
-                StateDirectory = Path.Combine(_home, name, "networks"), DockerPluginSpecDirectory = Path.Combine(Engine(node).Root, "etc", "plugins"),
+                StateDirectory = Path.Combine(_home, name, "networks"),
+                DockerPluginSpecDirectory = Path.Combine(Engine(node).Root, "etc", "plugins"),
             };
             return machine.Run(() => new NodeNetworks(options, services.GetRequiredService<ILoggerFactory>()));
         });
@@ -221,7 +257,13 @@ public sealed class NetworkedCluster : IAsyncLifetime
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
         {
             if (IsEnabled(logLevel))
             {

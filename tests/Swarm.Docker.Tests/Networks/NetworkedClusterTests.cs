@@ -25,8 +25,9 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
     public async Task Run_ManyContainersOnTwoNodesAtOnce_HaveDifferentAddresses()
     {
         await UntilAttachableAsync();
-        (int Node, string Id)[] containers =
-            await Task.WhenAll(Enumerable.Range(0, 20).Select(static i => i % 2).Select(async node => (node, await RunAsync(node))));
+        (int Node, string Id)[] containers = await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(static i => i % 2).Select(async node => (node, await RunAsync(node)))
+        );
 
         List<string> addresses = [.. await Task.WhenAll(containers.Select(c => AddressOfAsync(c.Node, c.Id)))];
         for (int node = 0; node < 2; node++)
@@ -41,7 +42,11 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         (int node0, string first) = containers[0];
         int other = Array.FindIndex(containers, c => c.Node != node0);
         await Eventually.TrueAsync("a container on the other node responds", async () =>
-            (await cluster.Containers(node0).ExecuteAsync(first, "ping", "-c", "1", "-W", "5", addresses[other])).Contains(Received, StringComparison.Ordinal));
+            (await cluster.Containers(node0).ExecuteAsync(first, "ping", "-c", "1", "-W", "5", addresses[other])).Contains(
+                Received,
+                StringComparison.Ordinal
+            )
+        );
 
         await Task.WhenAll(containers.Select(c => cluster.Containers(c.Node).RemoveAsync(c.Id)));
         await UntilNoAttachmentsAsync();
@@ -53,9 +58,21 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         await UntilAttachableAsync();
         for (int node = 0; node < 2; node++)
         {
-            CommandResult found = await cluster.Engine(node).InNetworkAsync(
-                Cancel, "docker", "--host", cluster.Engine(node).Endpoint.OriginalString, "run", "--rm", "--network", NetworkedCluster.Back,
-                PrivateEngine.Image, "nslookup", NetworkedCluster.Web);
+            CommandResult found = await cluster
+                .Engine(node)
+                .InNetworkAsync(
+                    Cancel,
+                    "docker",
+                    "--host",
+                    cluster.Engine(node).Endpoint.OriginalString,
+                    "run",
+                    "--rm",
+                    "--network",
+                    NetworkedCluster.Back,
+                    PrivateEngine.Image,
+                    "nslookup",
+                    NetworkedCluster.Web
+                );
             Assert.True(found.ExitCode == 0, found.Output + found.Error);
         }
 
@@ -69,8 +86,9 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         string web = await cluster.Containers(1).FindAsync(NetworkedCluster.Web);
         string address = await AddressOfAsync(1, web);
 
-        DockerApiException error = await Assert.ThrowsAnyAsync<DockerApiException>(
-            () => cluster.Containers(1).RunAsync(NetworkedCluster.Back, address));
+        DockerApiException error = await Assert.ThrowsAnyAsync<DockerApiException>(() =>
+            cluster.Containers(1).RunAsync(NetworkedCluster.Back, address)
+        );
 
         Assert.Contains($"the address {address} belongs to task", error.Message, StringComparison.Ordinal);
         await cluster.UntilReachableAsync(1, web);
@@ -137,11 +155,15 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
 
     private Task<string> RunAsync(int node) => cluster.Containers(node).RunAsync(NetworkedCluster.Back);
 
-    private Task<string> AddressOfAsync(int node, string container) => cluster.Containers(node).AddressOfAsync(container, NetworkedCluster.Back);
+    private Task<string> AddressOfAsync(int node, string container) =>
+        cluster.Containers(node).AddressOfAsync(container, NetworkedCluster.Back);
 
     // Each node creates the network in its engine in the background.
-    private Task UntilAttachableAsync() => Eventually.TrueAsync("both engines have the network", async () =>
-        await cluster.Containers(0).HasNetworkAsync(NetworkedCluster.Back) && await cluster.Containers(1).HasNetworkAsync(NetworkedCluster.Back));
+    private Task UntilAttachableAsync() =>
+        Eventually.TrueAsync("both engines have the network", async () =>
+            await cluster.Containers(0).HasNetworkAsync(NetworkedCluster.Back)
+            && await cluster.Containers(1).HasNetworkAsync(NetworkedCluster.Back)
+        );
 
     private Task UntilNoAttachmentsAsync() =>
         Eventually.TrueAsync("the addresses of removed containers are returned", async () => await cluster.CountAttachmentsAsync() == 0);

@@ -27,16 +27,25 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
         await InNetworkAsync("ip", "address", "add", Address + "/24", "dev", "eth0");
         await InNetworkAsync("ip", "link", "set", "eth0", "up");
         await InNetworkAsync("ip", "link", "set", "eth1", "up");
-        string[] command = _engine.CommandInNetwork(
-        [
-            Tool.Path("swarmd"), "--state-dir", Path.Combine(_directory.FullName, "node"), "--hostname", "node-1",
-            "--engine-addr", _engine.Endpoint.OriginalString, "--listen-remote-api", Address + ":4242", "--listen-control-api", Socket,
+        string[] command = _engine.CommandInNetwork([
+            Tool.Path("swarmd"),
+            "--state-dir",
+            Path.Combine(_directory.FullName, "node"),
+            "--hostname",
+            "node-1",
+            "--engine-addr",
+            _engine.Endpoint.OriginalString,
+            "--listen-remote-api",
+            Address + ":4242",
+            "--listen-control-api",
+            Socket,
         ]);
         _node = NodeProcess.StartProgram(command[0], [], command[1..]);
         await Eventually.TrueAsync(
             "the node is READY",
             async () => (await Swarmctl.RunAsync(Socket, "node", "ls")).Output.Contains(" READY ", StringComparison.Ordinal),
-            () => Task.FromResult(_node.Output));
+            () => Task.FromResult(_node.Output)
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -76,7 +85,8 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
         ToolResult networks = (await Swarmctl.RunAsync(Socket, "network", "ls")).Succeeded();
         Assert.Equal(
             ["bridge", "host", "ingress", "inner", "lan", "secret", "shop", "six", "wide"],
-            networks.Rows.Select(static r => r[1]).Order(StringComparer.Ordinal));
+            networks.Rows.Select(static r => r[1]).Order(StringComparer.Ordinal)
+        );
     }
 
     private async Task InNetworkAsync(params string[] command)
@@ -100,11 +110,7 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
             docker() { again docker "$@"; }
             {{commands}}
             """;
-        var environment = new Dictionary<string, string>
-        {
-            ["SWARM_SOCKET"] = Socket,
-            ["DOCKER_HOST"] = _engine!.Endpoint.OriginalString,
-        };
+        var environment = new Dictionary<string, string> { ["SWARM_SOCKET"] = Socket, ["DOCKER_HOST"] = _engine!.Endpoint.OriginalString };
         string[] command = _engine.CommandInNetwork("bash", "-c", script);
         ToolResult result = await Tool.RunLongProgramAsync(command[0], environment, command[1..]);
         Assert.True(result.ExitCode == 0, $"{heading}:\n{result.Output}\n{result.Error}\n{_node!.Output}");

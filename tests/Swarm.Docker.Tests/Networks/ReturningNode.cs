@@ -47,16 +47,51 @@ public sealed class ReturningNode : IAsyncLifetime
         _cluster = await TestCluster.StartAsync(
             workers: 0,
             static _ => ["--executor", "process", "--networks", "off", "--process-user", Environment.UserName],
-            heartbeatPeriod: SwarmDefaults.HeartbeatPeriod);
+            heartbeatPeriod: SwarmDefaults.HeartbeatPeriod
+        );
         await StartAsync();
         await File.WriteAllTextAsync(Path.Combine(_home, "index.html"), "process", Cancel);
         await CtlAsync("network", "create", "--name", "back", "--attachable");
         await CtlAsync(
-            "service", "create", "--name", "web", "--image", PrivateEngine.Image, "--args", "web", "--mode", "global", "--network", "back",
-            "--publish", "30080:80");
+            "service",
+            "create",
+            "--name",
+            "web",
+            "--image",
+            PrivateEngine.Image,
+            "--args",
+            "web",
+            "--mode",
+            "global",
+            "--network",
+            "back",
+            "--publish",
+            "30080:80"
+        );
         await CtlAsync(
-            "service", "create", "--name", "page", "--runtime", "process", "--command", "/bin/busybox", "--args", "httpd", "--args", "-f", "--args", "-h",
-            "--args", _home, "--mode", "global", "--network", "back", "--publish", "30081:80");
+            "service",
+            "create",
+            "--name",
+            "page",
+            "--runtime",
+            "process",
+            "--command",
+            "/bin/busybox",
+            "--args",
+            "httpd",
+            "--args",
+            "-f",
+            "--args",
+            "-h",
+            "--args",
+            _home,
+            "--mode",
+            "global",
+            "--network",
+            "back",
+            "--publish",
+            "30081:80"
+        );
         await Eventually.TrueAsync("the engine has the network", () => _containers.HasNetworkAsync("back"));
         await _containers.RunAlwaysAsync(Users, "back");
         await CtlAsync("backup", Backup);
@@ -80,8 +115,8 @@ public sealed class ReturningNode : IAsyncLifetime
     public async Task StartAsync()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services
-            .AddSwarmNode(o =>
+        builder
+            .Services.AddSwarmNode(o =>
             {
                 o.Hostname = Name;
                 o.StateDirectory = State;
@@ -104,10 +139,15 @@ public sealed class ReturningNode : IAsyncLifetime
         builder.Services.AddSingleton<INodeNetworks>(_ =>
         {
             using NetworkNamespace machine = NetworkNamespace.Open(Engine.NetworkNamespace);
-            return machine.Run(() => new NodeNetworks(new NodeNetworksOptions
-            {
-                StateDirectory = Path.Combine(State, "networks"), DockerPluginSpecDirectory = Path.Combine(Engine.Root, "etc", "plugins"),
-            }));
+            return machine.Run(() =>
+                new NodeNetworks(
+                    new NodeNetworksOptions
+                    {
+                        StateDirectory = Path.Combine(State, "networks"),
+                        DockerPluginSpecDirectory = Path.Combine(Engine.Root, "etc", "plugins"),
+                    }
+                )
+            );
         });
         _host = builder.Build();
         await _host.StartAsync(Cancel);
@@ -164,21 +204,28 @@ public sealed class ReturningNode : IAsyncLifetime
             async () =>
             {
                 ToolResult tasks = await _cluster!.CtlAsync("task", "ls");
-                return tasks.Rows.Count(static r => r[1].StartsWith("web.", StringComparison.Ordinal) && r[3] == "RUNNING" && r.Contains(Name)) == 1
-                    && await _containers!.FindAllAsync("web") is [var container] && await RequestAsync(30080) == $"container {container[..12]}"
+                return tasks.Rows.Count(static r =>
+                        r[1].StartsWith("web.", StringComparison.Ordinal) && r[3] == "RUNNING" && r.Contains(Name)
+                    ) == 1
+                    && await _containers!.FindAllAsync("web") is [var container]
+                    && await RequestAsync(30080) == $"container {container[..12]}"
                     && await RequestAsync(30081) == "process";
             },
-            async () => $"node {node}: {await RequestAsync(30080)}, {await RequestAsync(30081)}\n{(await _cluster!.CtlAsync("task", "ls", "--all")).Output}");
+            async () =>
+                $"node {node}: {await RequestAsync(30080)}, {await RequestAsync(30081)}\n{(await _cluster!.CtlAsync("task", "ls", "--all")).Output}"
+        );
         if (hasLeft)
         {
             await _containers!.RemoveAsync(Users);
             await _containers.RunAlwaysAsync(Users, "back");
         }
 
-        await Eventually.TrueAsync(
-            "the user's container reaches the service",
-            async () => (await _containers!.ExecuteAsync(Users, "timeout", "5", "wget", "-q", "-O", "-", "http://web/"))
-                .StartsWith("container ", StringComparison.Ordinal));
+        await Eventually.TrueAsync("the user's container reaches the service", async () =>
+            (await _containers!.ExecuteAsync(Users, "timeout", "5", "wget", "-q", "-O", "-", "http://web/")).StartsWith(
+                "container ",
+                StringComparison.Ordinal
+            )
+        );
     }
 
     private async Task<string> RequestAsync(int port) =>

@@ -59,7 +59,10 @@ public sealed class ReturningNodeTests(ReturningNode node) : IClassFixture<Retur
         await node.UntilEverythingWorksAsync(hasLeft: name.StartsWith("leave", StringComparison.Ordinal));
 
         // An engine that starts first writes this line, and then waits, for each network and container.
-        Assert.DoesNotContain("Unable to locate plugin", await File.ReadAllTextAsync(
-            Path.Combine(node.Engine.Root, "dockerd.log"), TestContext.Current.CancellationToken), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "Unable to locate plugin",
+            await File.ReadAllTextAsync(Path.Combine(node.Engine.Root, "dockerd.log"), TestContext.Current.CancellationToken),
+            StringComparison.Ordinal
+        );
     }
 }

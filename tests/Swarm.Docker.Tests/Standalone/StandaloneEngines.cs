@@ -37,14 +37,20 @@ public sealed class StandaloneEngines : IAsyncLifetime, ICollectionFixture<Stand
     public async Task<string> SucceedAsync(string command) => (await RunAsync(command)).Succeeded().Output.TrimEnd('\n');
 
     /// <summary>Waits until a shell command succeeds.</summary>
-    public Task WaitAsync(string command) => Eventually.TrueAsync(
-        command, async () => (await RunAsync(command)).ExitCode == 0, async () => $"{(await RunAsync("docker info")).Output}\n{Output}");
+    public Task WaitAsync(string command) =>
+        Eventually.TrueAsync(
+            command,
+            async () => (await RunAsync(command)).ExitCode == 0,
+            async () => $"{(await RunAsync("docker info")).Output}\n{Output}"
+        );
 
     public async ValueTask InitializeAsync()
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         Engines = await Task.WhenAll(
-            PrivateEngine.StartAsync(new() { Name = "node-1" }, cancel), PrivateEngine.StartAsync(new() { Name = "node-2" }, cancel));
+            PrivateEngine.StartAsync(new() { Name = "node-1" }, cancel),
+            PrivateEngine.StartAsync(new() { Name = "node-2" }, cancel)
+        );
         string engines = string.Join(',', Engines.Select(static e => e.Endpoint.OriginalString));
         _swarmd = NodeProcess.Start("--standalone", "-H", engines, "--docker-api", $"unix://{SocketPath}");
         await WaitAsync("[ $(docker info | grep -c Healthy) = 2 ]");

@@ -34,11 +34,17 @@ public sealed class StandaloneEnginesTests(StandaloneEngines engines)
         await engines.SucceedAsync(Named("pipe", "node-2"));
 
         Assert.Equal("hi", await engines.SucceedAsync("echo hi | docker exec --interactive pipe cat"));
-        Assert.Equal("attached", await engines.SucceedAsync(
-            $"echo attached | docker run --rm --interactive --network none {PrivateEngine.Image} cat"));
+        Assert.Equal(
+            "attached",
+            await engines.SucceedAsync($"echo attached | docker run --rm --interactive --network none {PrivateEngine.Image} cat")
+        );
         Assert.Equal("3", await engines.SucceedAsync($"docker run --rm --network none {PrivateEngine.Image} sh -c 'exit 3'; echo $?"));
-        Assert.Equal("copied", await engines.SucceedAsync(
-            $"cd '{engines.Directory}' && echo copied >file && docker cp file pipe:/file && docker cp pipe:/file back && cat back"));
+        Assert.Equal(
+            "copied",
+            await engines.SucceedAsync(
+                $"cd '{engines.Directory}' && echo copied >file && docker cp file pipe:/file && docker cp pipe:/file back && cat back"
+            )
+        );
         await engines.SucceedAsync("docker rm --force pipe");
     }
 
@@ -82,12 +88,20 @@ public sealed class StandaloneEnginesTests(StandaloneEngines engines)
         string socket = Path.Combine(engines.Directory, "binpack.sock");
         string addresses = string.Join(',', engines.Engines.Select(static e => e.Endpoint.OriginalString));
         await using NodeProcess swarmd = NodeProcess.Start(
-            "--standalone", "-H", addresses, "--strategy", "binpack", "--docker-api", $"unix://{socket}");
+            "--standalone",
+            "-H",
+            addresses,
+            "--strategy",
+            "binpack",
+            "--docker-api",
+            $"unix://{socket}"
+        );
         string docker = $"docker -H unix://{socket}";
         await engines.WaitAsync($"[ $({docker} info | grep -c Healthy) = 2 ]");
 
         await engines.SucceedAsync(
-            $"for i in 1 2 3; do {docker} create --name pack$i --memory 1g --network none {PrivateEngine.Image} || exit; done");
+            $"for i in 1 2 3; do {docker} create --name pack$i --memory 1g --network none {PrivateEngine.Image} || exit; done"
+        );
         string names = await engines.SucceedAsync(docker + " ps --all --filter name=pack --no-trunc --format '{{.Names}}'");
 
         Assert.Equal(3, names.Split('\n').Length);

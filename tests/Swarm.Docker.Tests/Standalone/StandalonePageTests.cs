@@ -23,12 +23,16 @@ public sealed class StandalonePageTests(StandaloneEngines engines)
         string script = DocumentedPage.CreateScript(
             page,
             directory,
-            [("/run/swarm/docker.sock", engines.SocketPath), .. Images.Select(static image => (image, PrivateEngine.Image))]);
+            [("/run/swarm/docker.sock", engines.SocketPath), .. Images.Select(static image => (image, PrivateEngine.Image))]
+        );
         string file = Path.Combine(directory, "commands.sh");
         await File.WriteAllTextAsync(file, script, TestContext.Current.CancellationToken);
 
         ToolResult result = await Tool.RunLongProgramAsync("bash", engines.Environment, file);
 
-        Assert.True(result.ExitCode == 0, $"{page} ended with exit code {result.ExitCode}\n{result.Output}\n{result.Error}\n{engines.Output}");
+        Assert.True(
+            result.ExitCode == 0,
+            $"{page} ended with exit code {result.ExitCode}\n{result.Output}\n{result.Error}\n{engines.Output}"
+        );
     }
 }

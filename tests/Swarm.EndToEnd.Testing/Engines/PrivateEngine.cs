@@ -141,7 +141,7 @@ public sealed class PrivateEngine : IAsyncDisposable
     {
         await using var file = new FileStream(Ballast, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
         var some = new byte[64 * 1024];
-        for (var size = some.Length; size > 0;)
+        for (var size = some.Length; size > 0; )
         {
             try
             {
@@ -171,9 +171,10 @@ public sealed class PrivateEngine : IAsyncDisposable
     }
 
     // The disk is mounted only in the mount namespace of the engine. So the path leads through one of its processes.
-    private string Ballast => _ownDisk
-        ? $"/proc/{Holder}/root{Root}/data/ballast"
-        : throw new PrivateEngineException("the engine has no separate disk. Start it with a DataSize");
+    private string Ballast =>
+        _ownDisk
+            ? $"/proc/{Holder}/root{Root}/data/ballast"
+            : throw new PrivateEngineException("the engine has no separate disk. Start it with a DataSize");
 
     private string Holder => File.ReadAllText(Path.Combine(Root, "holder.pid")).Trim();
 
@@ -190,7 +191,12 @@ public sealed class PrivateEngine : IAsyncDisposable
     }
 
     private static ProcessStartInfo Redirected(string file, IEnumerable<string> arguments) =>
-        new(file, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, UseShellExecute = false };
+        new(file, arguments)
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
 
     private static string Repository()
     {

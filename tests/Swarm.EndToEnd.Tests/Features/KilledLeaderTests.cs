@@ -32,32 +32,65 @@ public sealed class KilledLeaderTests(ThreeManagers cluster) : IAsyncLifetime
         await CreateAsync(
             "import",
             $"echo $SWARM_TASK_SLOT >> {Journal}; until [ -e {Gate} ]; do sleep 0.1; done",
-            "--mode", "replicated-job", "--replicas", "6", "--max-concurrent", "2");
+            "--mode",
+            "replicated-job",
+            "--replicas",
+            "6",
+            "--max-concurrent",
+            "2"
+        );
         await UntilStartedAsync(2);
 
         await cluster.KillLeaderAsync();
         await File.WriteAllTextAsync(Gate, "");
 
         await cluster.UntilAsync(
-            "all parts are complete", static r => r.Output.Contains("6/6 completed", StringComparison.Ordinal), "service", "ls");
+            "all parts are complete",
+            static r => r.Output.Contains("6/6 completed", StringComparison.Ordinal),
+            "service",
+            "ls"
+        );
         Assert.Equal(["0", "1", "2", "3", "4", "5"], Read().Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public async Task Update_EachTaskIsReplacedOnce()
     {
-        await CreateAsync("web", $"echo $SWARM_TASK_SLOT $COLOUR >> {Journal}; exec sleep 100000", "--replicas", "4", "--env", "COLOUR=red");
+        await CreateAsync(
+            "web",
+            $"echo $SWARM_TASK_SLOT $COLOUR >> {Journal}; exec sleep 100000",
+            "--replicas",
+            "4",
+            "--env",
+            "COLOUR=red"
+        );
         await UntilStartedAsync(4);
 
-        (await cluster.CtlAsync(
-            "service", "update", "web", "--env", "COLOUR=blue", "--update-parallelism", "1", "--update-delay", "2s", "--detach")).Succeeded();
+        (
+            await cluster.CtlAsync(
+                "service",
+                "update",
+                "web",
+                "--env",
+                "COLOUR=blue",
+                "--update-parallelism",
+                "1",
+                "--update-delay",
+                "2s",
+                "--detach"
+            )
+        ).Succeeded();
         await UntilStartedAsync(5);
         await cluster.KillLeaderAsync();
 
         await cluster.UntilAsync(
-            "the update is COMPLETED", static r => r.Output.Contains("COMPLETED", StringComparison.Ordinal), "service", "inspect", "web");
-        Assert.Equal(
-            ["1 blue", "1 red", "2 blue", "2 red", "3 blue", "3 red", "4 blue", "4 red"], Read().Order(StringComparer.Ordinal));
+            "the update is COMPLETED",
+            static r => r.Output.Contains("COMPLETED", StringComparison.Ordinal),
+            "service",
+            "inspect",
+            "web"
+        );
+        Assert.Equal(["1 blue", "1 red", "2 blue", "2 red", "3 blue", "3 red", "4 blue", "4 red"], Read().Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -83,16 +116,33 @@ public sealed class KilledLeaderTests(ThreeManagers cluster) : IAsyncLifetime
     }
 
     // The tasks run on workers, because the executor of a killed manager cannot start tasks for some time.
-    private async Task CreateAsync(string name, string script, params string[] more) => (await cluster.CtlAsync(
-        [
-            "service", "create", "--name", name, "--runtime", "process", "--command", "/bin/sh", "--args=-c", "--args", script,
-            "--constraint", ThreeManagers.OnWorkers, "--detach", .. more,
-        ])).Succeeded();
+    private async Task CreateAsync(string name, string script, params string[] more) =>
+        (
+            await cluster.CtlAsync([
+                "service",
+                "create",
+                "--name",
+                name,
+                "--runtime",
+                "process",
+                "--command",
+                "/bin/sh",
+                "--args=-c",
+                "--args",
+                script,
+                "--constraint",
+                ThreeManagers.OnWorkers,
+                "--detach",
+                .. more,
+            ])
+        ).Succeeded();
 
-    private Task UntilStartedAsync(int count) => Eventually.TrueAsync(
-        $"{count} tasks have started",
-        () => Task.FromResult(Read().Length >= count),
-        async () => (await cluster.CtlAsync("task", "ls", "--all")).Output);
+    private Task UntilStartedAsync(int count) =>
+        Eventually.TrueAsync(
+            $"{count} tasks have started",
+            () => Task.FromResult(Read().Length >= count),
+            async () => (await cluster.CtlAsync("task", "ls", "--all")).Output
+        );
 
     private string[] Read() => File.Exists(Journal) ? File.ReadAllLines(Journal) : [];
 

@@ -33,9 +33,18 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
             string name = $"node-{Workers + 2 + i}";
             string socket = Path.Combine(Cluster.StateOf(name), "swarm.sock");
             string address = $"127.0.0.1:{TestCluster.FreePort()}";
-            NodeProcess Start() => Cluster.Start(
-                name, "--join-addr", Cluster.Address, "--join-token", Cluster.ManagerToken, "--listen-control-api", socket,
-                "--listen-remote-api", address);
+            NodeProcess Start() =>
+                Cluster.Start(
+                    name,
+                    "--join-addr",
+                    Cluster.Address,
+                    "--join-token",
+                    Cluster.ManagerToken,
+                    "--listen-control-api",
+                    socket,
+                    "--listen-remote-api",
+                    address
+                );
             _managers[name] = new Manager(socket, Start, Start());
         }
 
@@ -47,7 +56,8 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
             await Eventually.TrueAsync(
                 "all managers are members",
                 async () => (await Swarmctl.RunAsync(manager.Socket, "node", "ls")).Output.Split(" REACHABLE").Length == Managers + 1,
-                async () => $"{(await Swarmctl.RunAsync(manager.Socket, "node", "ls")).Output}\n{manager.Process.Output}");
+                async () => $"{(await Swarmctl.RunAsync(manager.Socket, "node", "ls")).Output}\n{manager.Process.Output}"
+            );
         }
     }
 
@@ -63,7 +73,8 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
         await Eventually.TrueAsync(
             what,
             async () => (result = await CtlAsync(args)).ExitCode == 0 && condition(result),
-            async () => $"{result?.Output}{result?.Error}\n{(await CtlAsync("task", "ls", "--all")).Output}");
+            async () => $"{result?.Output}{result?.Error}\n{(await CtlAsync("task", "ls", "--all")).Output}"
+        );
         return result!;
     }
 
@@ -85,8 +96,9 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
         await manager.Process.KillAsync();
         await Eventually.TrueAsync("another manager leads", async () => await FindLeaderAsync() is { } next && next != killed);
         manager.Process = manager.Start();
-        await Eventually.TrueAsync(
-            $"{killed} works again", async () => (await Swarmctl.RunAsync(manager.Socket, "node", "ls")).ExitCode == 0);
+        await Eventually.TrueAsync($"{killed} works again", async () =>
+            (await Swarmctl.RunAsync(manager.Socket, "node", "ls")).ExitCode == 0
+        );
     }
 
     /// <summary>Removes all services, secrets and configs.</summary>
@@ -96,9 +108,11 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
         await ClusterCleanup.RemoveAllAsync(client);
     }
 
-    private Manager Running => _managers.Values.FirstOrDefault(static m => m.Process.IsRunning)
+    private Manager Running =>
+        _managers.Values.FirstOrDefault(static m => m.Process.IsRunning)
         ?? throw new InvalidOperationException(
-            "no manager runs:\n" + string.Join('\n', _managers.Select(static m => $"{m.Key}: {m.Value.Process.Output}")));
+            "no manager runs:\n" + string.Join('\n', _managers.Select(static m => $"{m.Key}: {m.Value.Process.Output}"))
+        );
 
     private async Task<string?> FindLeaderAsync()
     {

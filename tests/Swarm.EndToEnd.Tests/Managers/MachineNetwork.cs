@@ -16,9 +16,7 @@ internal sealed class MachineNetwork : IAsyncDisposable
     // Each process keeps one namespace alive. It ends when this process ends, because its standard input is closed then.
     private readonly List<Process> _holders = [];
 
-    private MachineNetwork()
-    {
-    }
+    private MachineNetwork() { }
 
     public static async Task<MachineNetwork> CreateAsync(int machines)
     {
@@ -41,7 +39,10 @@ internal sealed class MachineNetwork : IAsyncDisposable
             await network.IpAsync(wire, commands);
             for (int i = 0; i < machines; i++)
             {
-                await network.IpAsync(i, ["link set lo up", $"address add {Address(i)}/24 dev eth0", "link set eth0 up", .. network.Ways(i, _ => false)]);
+                await network.IpAsync(
+                    i,
+                    ["link set lo up", $"address add {Address(i)}/24 dev eth0", "link set eth0 up", .. network.Ways(i, _ => false)]
+                );
             }
 
             return network;
@@ -58,7 +59,8 @@ internal sealed class MachineNetwork : IAsyncDisposable
     /// <summary>
     /// Returns the first arguments of a command that runs on a machine. The command does not create an additional process.
     /// </summary>
-    public string[] On(int machine) => ["--target", _holders[machine].Id.ToString(CultureInfo.InvariantCulture), .. UserNamespace(), "--net", "--"];
+    public string[] On(int machine) =>
+        ["--target", _holders[machine].Id.ToString(CultureInfo.InvariantCulture), .. UserNamespace(), "--net", "--"];
 
     /// <summary>Interrupts some directions between machines, and restores all others.</summary>
     /// <param name="isCut">Returns true if frames from the first machine to the second must be lost.</param>
@@ -93,23 +95,32 @@ internal sealed class MachineNetwork : IAsyncDisposable
 
     private static async Task<Process> HoldAsync(MachineNetwork network)
     {
-        string[] command = Environment.IsPrivilegedProcess ? ["unshare", "--net", "cat"]
+        string[] command =
+            Environment.IsPrivilegedProcess ? ["unshare", "--net", "cat"]
             : network._holders.Count == 0 ? ["unshare", "--user", "--map-root-user", "--net", "cat"]
             : ["nsenter", .. network.On(0), "unshare", "--net", "cat"];
         var start = new ProcessStartInfo(command[0], command[1..]) { RedirectStandardInput = true, RedirectStandardOutput = true };
         Process holder = Process.Start(start)!;
         await holder.StandardInput.WriteLineAsync("there");
         await holder.StandardInput.FlushAsync();
-        return await holder.StandardOutput.ReadLineAsync() == "there" ? holder : throw new InvalidOperationException(
-            "Network namespaces cannot be created. Run this test as root, or allow user namespaces.");
+        return await holder.StandardOutput.ReadLineAsync() == "there"
+            ? holder
+            : throw new InvalidOperationException("Network namespaces cannot be created. Run this test as root, or allow user namespaces.");
     }
 
-    private IEnumerable<string> Ways(int from, Func<int, bool> isCut) => Enumerable.Range(0, _holders.Count - 1).Where(to => to != from)
-        .Select(to => $"neighbour replace {Address(to)} lladdr {(isCut(to) ? Nobody : Hardware(to))} nud permanent dev eth0");
+    private IEnumerable<string> Ways(int from, Func<int, bool> isCut) =>
+        Enumerable
+            .Range(0, _holders.Count - 1)
+            .Where(to => to != from)
+            .Select(to => $"neighbour replace {Address(to)} lladdr {(isCut(to) ? Nobody : Hardware(to))} nud permanent dev eth0");
 
     private async Task IpAsync(int machine, IEnumerable<string> commands)
     {
-        var start = new ProcessStartInfo("nsenter", [.. On(machine), "ip", "-batch", "-"]) { RedirectStandardInput = true, RedirectStandardError = true };
+        var start = new ProcessStartInfo("nsenter", [.. On(machine), "ip", "-batch", "-"])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardError = true,
+        };
         using Process ip = Process.Start(start)!;
         await ip.StandardInput.WriteAsync(string.Join('\n', commands) + "\n");
         ip.StandardInput.Close();

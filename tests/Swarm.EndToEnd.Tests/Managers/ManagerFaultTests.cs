@@ -19,9 +19,10 @@ public sealed class ManagerFaultTests
     // The memory use of the checker grows with the length of the history. So each history ends after this number of kills.
     private const int KillsOfAHistory = 10;
 
-    public static TheoryData<int, int> Groups => Number("SWARM_MANAGER_KILLS") is { } kills
-        ? new() { { (int)(Number("SWARM_MANAGERS") ?? 3), (int)kills } }
-        : new() { { 3, 10 }, { 5, 4 } };
+    public static TheoryData<int, int> Groups =>
+        Number("SWARM_MANAGER_KILLS") is { } kills
+            ? new() { { (int)(Number("SWARM_MANAGERS") ?? 3), (int)kills } }
+            : new() { { 3, 10 }, { 5, 4 } };
 
     [Theory]
     [MemberData(nameof(Groups))]
@@ -44,8 +45,12 @@ public sealed class ManagerFaultTests
         await ManagerLoad.AssertOnAllDisksAsync(managers, loads);
         TimeSpan[] gaps = [.. faults.AfterKills.Order()];
         TimeSpan median = (gaps[(gaps.Length - 1) / 2] + gaps[gaps.Length / 2]) / 2;
-        Tell(string.Create(CultureInfo.InvariantCulture,
-            $"kill -9 of the leader to the next acknowledged write: median {median.TotalSeconds:0.00} s, worst {gaps[^1].TotalSeconds:0.00} s"));
+        Tell(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"kill -9 of the leader to the next acknowledged write: median {median.TotalSeconds:0.00} s, worst {gaps[^1].TotalSeconds:0.00} s"
+            )
+        );
     }
 
     private static ulong? Number(string variable) =>

@@ -77,8 +77,12 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
         await Task.WhenAll(managers.KillAsync(leader), other >= 0 ? managers.KillAsync(other) : Task.CompletedTask);
         TimeSpan gap = await load.NextWriteAsync(moment);
         AfterKills.Add(gap);
-        tell(string.Create(CultureInfo.InvariantCulture,
-            $"leader {leader + 1} killed{(other < 0 ? "" : $" with {other + 1}")}: next write after {gap.TotalSeconds:0.00} s"));
+        tell(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"leader {leader + 1} killed{(other < 0 ? "" : $" with {other + 1}")}: next write after {gap.TotalSeconds:0.00} s"
+            )
+        );
         await load.WritesAsync(WritesMeanwhile);
         managers.Start(leader);
         if (other >= 0)
@@ -88,8 +92,12 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
 
         moment = Stopwatch.GetTimestamp();
         await managers.WaitUntilReachableAsync();
-        tell(string.Create(CultureInfo.InvariantCulture,
-            $"  all managers are reachable {Stopwatch.GetElapsedTime(moment).TotalSeconds:0.00} s after the restart"));
+        tell(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"  all managers are reachable {Stopwatch.GetElapsedTime(moment).TotalSeconds:0.00} s after the restart"
+            )
+        );
     }
 
     private async Task OtherAsync(ManagerLoad load, Kind kind)
@@ -104,10 +112,14 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
         await end();
         moment = Stopwatch.GetTimestamp();
         await managers.WaitUntilReachableAsync();
-        tell(string.Create(CultureInfo.InvariantCulture,
-            $"{kind}, leader {leader + 1}, follower {follower + 1}: next write after {gap.TotalSeconds:0.00} s, "
-            + $"fault of {whole.TotalSeconds:0.00} s, all managers are reachable "
-            + $"{Stopwatch.GetElapsedTime(moment).TotalSeconds:0.00} s after its end"));
+        tell(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{kind}, leader {leader + 1}, follower {follower + 1}: next write after {gap.TotalSeconds:0.00} s, "
+                    + $"fault of {whole.TotalSeconds:0.00} s, all managers are reachable "
+                    + $"{Stopwatch.GetElapsedTime(moment).TotalSeconds:0.00} s after its end"
+            )
+        );
     }
 
     /// <returns>A function that ends the fault.</returns>
@@ -126,14 +138,17 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
                 managers.Pause(paused);
                 return () => Done(() => managers.Resume(paused));
             default:
-                await managers.Network.DisconnectAsync((from, to) => kind switch
-                {
-                    Kind.LeaderDisconnected => from == leader || to == leader,
-                    Kind.LeaderCannotReceive => to == leader,
-                    Kind.LeaderCannotSend => from == leader,
-                    Kind.FollowerDisconnected => from == follower || to == follower,
-                    _ => (from == leader && to == follower) || (from == follower && to == leader),
-                });
+                await managers.Network.DisconnectAsync(
+                    (from, to) =>
+                        kind switch
+                        {
+                            Kind.LeaderDisconnected => from == leader || to == leader,
+                            Kind.LeaderCannotReceive => to == leader,
+                            Kind.LeaderCannotSend => from == leader,
+                            Kind.FollowerDisconnected => from == follower || to == follower,
+                            _ => (from == leader && to == follower) || (from == follower && to == leader),
+                        }
+                );
                 return managers.Network.ReconnectAsync;
         }
 

@@ -122,7 +122,10 @@ internal sealed class ManagerLoad
     {
         IReadOnlyList<HistoryOperation<VersionedInput, VersionedValue>> history = await StopAsync();
         LinearizabilityResult result = LinearizabilityChecker.Check(
-            new VersionedModel(), history, new LinearizabilityOptions { Time = TimeProvider.System, Budget = TestLimits.Hang });
+            new VersionedModel(),
+            history,
+            new LinearizabilityOptions { Time = TimeProvider.System, Budget = TestLimits.Hang }
+        );
         Assert.True(result.Verdict == LinearizabilityVerdict.Linearizable, result.Report);
         Assert.Empty(UnexpectedErrors);
         return $"{history.Count} calls, {Acknowledged} writes acknowledged, {Unknown} unknown; {result.Verdict}, {result.StatesExplored} states";
@@ -139,7 +142,13 @@ internal sealed class ManagerLoad
         {
             // The second write shows the other managers that the first write is committed.
             Config config = await managers.CreateConfigAsync(
-                i, new() { Annotations = new() { Name = $"end-{i}" }, Data = ByteString.CopyFromUtf8("end") });
+                i,
+                new()
+                {
+                    Annotations = new() { Name = $"end-{i}" },
+                    Data = ByteString.CopyFromUtf8("end"),
+                }
+            );
             last = config.Meta.Version.Index;
         }
 
@@ -177,11 +186,12 @@ internal sealed class ManagerLoad
     private static VersionedValue ValueOf(Config config) =>
         new(config.Meta.Version.Index, long.Parse(config.Spec.Annotations.Labels[Label], CultureInfo.InvariantCulture));
 
-    private ConfigSpec Spec(string name, long value) => new()
-    {
-        Annotations = new Annotations { Name = name, Labels = { [Label] = value.ToString(CultureInfo.InvariantCulture) } },
-        Data = ByteString.CopyFromUtf8(_name),
-    };
+    private ConfigSpec Spec(string name, long value) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name, Labels = { [Label] = value.ToString(CultureInfo.InvariantCulture) } },
+            Data = ByteString.CopyFromUtf8(_name),
+        };
 
     private async System.Threading.Tasks.Task RepeatAsync(int number, Func<Client, System.Threading.Tasks.Task> work)
     {
@@ -205,8 +215,9 @@ internal sealed class ManagerLoad
         long call = _history.Call(client.Number, new VersionedInput(id, false));
         try
         {
-            GetConfigResponse answer = await _managers.Control(client.Manager).GetConfigAsync(
-                new GetConfigRequest { ConfigId = id }, deadline: DateTime.UtcNow + CallTimeout);
+            GetConfigResponse answer = await _managers
+                .Control(client.Manager)
+                .GetConfigAsync(new GetConfigRequest { ConfigId = id }, deadline: DateTime.UtcNow + CallTimeout);
             VersionedValue value = ValueOf(answer.Config);
             _history.Return(call, value);
             return value;
@@ -238,13 +249,19 @@ internal sealed class ManagerLoad
     private async System.Threading.Tasks.Task UpdateAsync(Client client, string id, ulong version)
     {
         long value = Interlocked.Increment(ref _values);
-        var request = new UpdateConfigRequest { ConfigId = id, ConfigVersion = new ObjectVersion { Index = version } };
+        var request = new UpdateConfigRequest
+        {
+            ConfigId = id,
+            ConfigVersion = new ObjectVersion { Index = version },
+        };
         request.Spec = Spec($"{_name}-object-{Array.IndexOf(_ids, id)}", value);
         long call = _history.Call(client.Number, new VersionedInput(id, true, version, value));
         long began = Stopwatch.GetTimestamp();
         try
         {
-            UpdateConfigResponse answer = await _managers.Control(client.Manager).UpdateConfigAsync(request, deadline: DateTime.UtcNow + CallTimeout);
+            UpdateConfigResponse answer = await _managers
+                .Control(client.Manager)
+                .UpdateConfigAsync(request, deadline: DateTime.UtcNow + CallTimeout);
             _history.Return(call, ValueOf(answer.Config));
             Acknowledge(began);
         }
@@ -267,8 +284,9 @@ internal sealed class ManagerLoad
         long began = Stopwatch.GetTimestamp();
         try
         {
-            CreateConfigResponse answer = await _managers.Control(client.Manager).CreateConfigAsync(
-                new CreateConfigRequest { Spec = Spec(name, 0) }, deadline: DateTime.UtcNow + CallTimeout);
+            CreateConfigResponse answer = await _managers
+                .Control(client.Manager)
+                .CreateConfigAsync(new CreateConfigRequest { Spec = Spec(name, 0) }, deadline: DateTime.UtcNow + CallTimeout);
             _created[answer.Config.Id] = name;
             Acknowledge(began);
         }
@@ -295,7 +313,11 @@ internal sealed class ManagerLoad
         }
 
         client.Manager = (client.Manager + 1) % _managers.Count;
-        if (RpcErrors.WasNotSent(e) || code is SwarmErrorCode.NotLeader || (code == SwarmErrorCode.Unavailable && !RpcErrors.IsTransportError(e)))
+        if (
+            RpcErrors.WasNotSent(e)
+            || code is SwarmErrorCode.NotLeader
+            || (code == SwarmErrorCode.Unavailable && !RpcErrors.IsTransportError(e))
+        )
         {
             return false;
         }

@@ -30,8 +30,12 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         Count = count;
         _processes = new NodeProcess?[count + workers];
         _programs = [.. Enumerable.Repeat(program, count + workers)];
-        _connections = [.. Enumerable.Range(0, count).Select(i =>
-            new GrpcConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(Socket(i)), SwarmRoleNames.Manager))];
+        _connections =
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(i => new GrpcConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(Socket(i)), SwarmRoleNames.Manager)),
+        ];
     }
 
     /// <summary>The number of managers. The workers have the next numbers.</summary>
@@ -88,16 +92,42 @@ internal sealed class ManagerProcesses : IAsyncDisposable
     public string StateDirectory(int manager) => Path.Combine(Root, $"manager-{manager + 1}");
 
     // Other users have no access to the temporary directory. So tasks run as the user of the test.
-    public void Start(int manager, params string[] more) => _processes[manager] = NodeProcess.StartProgram("nsenter", [], [
-        .. _network.On(manager), _programs[manager].Path, "-d", StateDirectory(manager), "--hostname", $"manager-{manager + 1}",
-        "--executor", "process", "--process-user", Environment.UserName, "--listen-control-api", Socket(manager),
-        "--listen-remote-api", RemoteApi(manager), .. _programs[manager].Arguments, .. more]);
+    public void Start(int manager, params string[] more) =>
+        _processes[manager] = NodeProcess.StartProgram(
+            "nsenter",
+            [],
+            [
+                .. _network.On(manager),
+                _programs[manager].Path,
+                "-d",
+                StateDirectory(manager),
+                "--hostname",
+                $"manager-{manager + 1}",
+                "--executor",
+                "process",
+                "--process-user",
+                Environment.UserName,
+                "--listen-control-api",
+                Socket(manager),
+                "--listen-remote-api",
+                RemoteApi(manager),
+                .. _programs[manager].Arguments,
+                .. more,
+            ]
+        );
 
     /// <summary>Deletes the state directory of a manager, and starts it with the options with which it joins the others again.</summary>
     public void StartWithoutState(int manager)
     {
         Directory.Delete(StateDirectory(manager), recursive: true);
-        Start(manager, "--no-new-cluster", "--join-addr", string.Join(',', Enumerable.Range(0, Count).Select(RemoteApi)), "--join-token", _token);
+        Start(
+            manager,
+            "--no-new-cluster",
+            "--join-addr",
+            string.Join(',', Enumerable.Range(0, Count).Select(RemoteApi)),
+            "--join-token",
+            _token
+        );
     }
 
     /// <summary>Kills a manager with <c>kill -9</c>.</summary>
@@ -113,9 +143,9 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         _programs[node] = program;
         Start(node);
         NodeProcess process = _processes[node]!;
-        await WaitUntilAsync(
-            $"node {node + 1} runs",
-            () => System.Threading.Tasks.Task.FromResult(process.Output.Contains(" is running as ", StringComparison.Ordinal)));
+        await WaitUntilAsync($"node {node + 1} runs", () =>
+            System.Threading.Tasks.Task.FromResult(process.Output.Contains(" is running as ", StringComparison.Ordinal))
+        );
     }
 
     public void Pause(int manager) => _processes[manager]!.Pause();
@@ -183,7 +213,9 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         var found = new string[Count];
         for (int i = 0; i < Count; i++)
         {
-            found[i] = (await Tool.RunAsync("swarm-rafttool", null, "--state-dir", StateDirectory(i), "dump-object", kind)).Succeeded().Output;
+            found[i] = (await Tool.RunAsync("swarm-rafttool", null, "--state-dir", StateDirectory(i), "dump-object", kind))
+                .Succeeded()
+                .Output;
         }
 
         return found;
@@ -207,7 +239,8 @@ internal sealed class ManagerProcesses : IAsyncDisposable
                     return false;
                 }
             },
-            () => System.Threading.Tasks.Task.FromResult($"{last}\n{Logs()}"));
+            () => System.Threading.Tasks.Task.FromResult($"{last}\n{Logs()}")
+        );
     }
 
     /// <summary>Returns the last log lines of each manager, including recently killed managers.</summary>
@@ -216,7 +249,9 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         var text = new StringBuilder();
         foreach (NodeProcess process in _ended.Concat(_processes.OfType<NodeProcess>()).Distinct())
         {
-            text.AppendLine($"--- {(process.IsRunning ? "" : "ended ")}{process.Pid}").AppendJoin('\n', process.Output.Split('\n').TakeLast(40)).AppendLine();
+            text.AppendLine($"--- {(process.IsRunning ? "" : "ended ")}{process.Pid}")
+                .AppendJoin('\n', process.Output.Split('\n').TakeLast(40))
+                .AppendLine();
         }
 
         return text.ToString();
@@ -264,9 +299,9 @@ internal sealed class ManagerProcesses : IAsyncDisposable
     public string Socket(int manager) => Path.Combine(StateDirectory(manager), "swarm.sock");
 
     private Task WaitUntilServingAsync(int manager) => WaitUntilAsync($"manager {manager + 1} reaches all managers", async () =>
-    {
-        ListNodesResponse nodes = await Control(manager).ListNodesAsync(new ListNodesRequest(), deadline: Soon());
-        int started = _processes.Take(Count).Count(p => p is not null);
-        return nodes.Nodes.Count(n => n.ManagerStatus is { Reachability: RaftMemberStatus.Types.Reachability.Reachable }) == started;
-    });
+        {
+            ListNodesResponse nodes = await Control(manager).ListNodesAsync(new ListNodesRequest(), deadline: Soon());
+            int started = _processes.Take(Count).Count(p => p is not null);
+            return nodes.Nodes.Count(n => n.ManagerStatus is { Reachability: RaftMemberStatus.Types.Reachability.Reachable }) == started;
+        });
 }

@@ -30,8 +30,20 @@ public sealed class UpgradeTests
 
         await WaitUntilReadyAsync(nodes);
         await ControlAsync(
-            nodes, "service", "create", "--name", "sleep", "--replicas", $"{Replicas}",
-            "--runtime", "process", "--command", "/bin/sleep", "--args", "100000");
+            nodes,
+            "service",
+            "create",
+            "--name",
+            "sleep",
+            "--replicas",
+            $"{Replicas}",
+            "--runtime",
+            "process",
+            "--command",
+            "/bin/sleep",
+            "--args",
+            "100000"
+        );
         string[] tasks = await WaitForTasksAsync(nodes, Replicas);
         TaskProcess[] processes = FindProcesses(nodes);
         Assert.Equal(Replicas, processes.Length);
@@ -54,7 +66,8 @@ public sealed class UpgradeTests
         Assert.Superset(tasks.ToHashSet(), (await WaitForTasksAsync(nodes, Replicas + 1)).ToHashSet());
         await ControlAsync(nodes, "service", "rm", "sleep");
         await nodes.WaitUntilAsync("all tasks have stopped", async () =>
-            (await ListTasksAsync(nodes)).Length == 0 && FindProcesses(nodes).Length == 0);
+            (await ListTasksAsync(nodes)).Length == 0 && FindProcesses(nodes).Length == 0
+        );
         await ManagerLoad.AssertOnAllDisksAsync(nodes, [load]);
     }
 
@@ -69,8 +82,7 @@ public sealed class UpgradeTests
         await nodes.WaitUntilReachableAsync();
         await nodes.WaitUntilAsync("all nodes are READY", async () =>
         {
-            ListNodesResponse response =
-                await nodes.Control(0).ListNodesAsync(new ListNodesRequest(), deadline: ManagerProcesses.Soon());
+            ListNodesResponse response = await nodes.Control(0).ListNodesAsync(new ListNodesRequest(), deadline: ManagerProcesses.Soon());
             return response.Nodes.Count(static node => node.Status.State == NodeStatus.Types.State.Ready) == Nodes;
         });
     }
@@ -90,6 +102,9 @@ public sealed class UpgradeTests
     private static async Task<string[]> ListTasksAsync(ManagerProcesses nodes)
     {
         ListTasksResponse response = await nodes.Control(0).ListTasksAsync(new ListTasksRequest(), deadline: ManagerProcesses.Soon());
-        return [.. response.Tasks.Select(static task => $"{task.Id} {task.DesiredState} {task.Status.State}").Order(StringComparer.Ordinal)];
+        return
+        [
+            .. response.Tasks.Select(static task => $"{task.Id} {task.DesiredState} {task.Status.State}").Order(StringComparer.Ordinal),
+        ];
     }
 }

@@ -24,8 +24,7 @@ internal sealed class VersionedModel : ISequentialModel<VersionedValue, Versione
     public string KeyOf(VersionedInput input) => input.Key;
 
     /// <inheritdoc/>
-    public bool Step(
-        VersionedValue state, HistoryOperation<VersionedInput, VersionedValue> operation, out VersionedValue next)
+    public bool Step(VersionedValue state, HistoryOperation<VersionedInput, VersionedValue> operation, out VersionedValue next)
     {
         ArgumentNullException.ThrowIfNull(operation);
         var (input, output) = (operation.Input, operation.Output);

@@ -34,17 +34,25 @@ public sealed class AddressResolverTests
         Assert.Equal(address, AddressResolver.FindAdvertise(text, 4242).ToString());
 
     [Fact]
-    public void FindAdvertise_Wildcard_IsRejectedWithDockersText() => Assert.Equal(
-        "advertise address must be a non-zero IP address or network interface (with optional port number)",
-        Assert.Throws<EngineApiException>(() => AddressResolver.FindAdvertise("0.0.0.0", 2377)).Message);
+    public void FindAdvertise_Wildcard_IsRejectedWithDockersText() =>
+        Assert.Equal(
+            "advertise address must be a non-zero IP address or network interface (with optional port number)",
+            Assert.Throws<EngineApiException>(() => AddressResolver.FindAdvertise("0.0.0.0", 2377)).Message
+        );
 
     [Fact]
     public void FindDataPath_Interface_HasItsAddress()
     {
-        NetworkInterface loopback = NetworkInterface.GetAllNetworkInterfaces()
+        NetworkInterface loopback = NetworkInterface
+            .GetAllNetworkInterfaces()
             .First(static i => i.NetworkInterfaceType == NetworkInterfaceType.Loopback);
-        IPAddress[] addresses = [.. loopback.GetIPProperties().UnicastAddresses.Select(static a => a.Address)
-            .Where(static a => a.AddressFamily == AddressFamily.InterNetwork)];
+        IPAddress[] addresses =
+        [
+            .. loopback
+                .GetIPProperties()
+                .UnicastAddresses.Select(static a => a.Address)
+                .Where(static a => a.AddressFamily == AddressFamily.InterNetwork),
+        ];
 
         if (addresses.Length == 1)
         {

@@ -13,16 +13,24 @@ namespace Swarm.EngineApi.Tests.Clusters;
 public sealed class ClusterMappingTests
 {
     [Fact]
-    public void Spec_ReadAndSentBack_IsEqual() => Gen
-        .Select(Gen.String[Gen.Char.AlphaNumeric, 1, 8].Array[0, 3], Gen.Long[-1, 100], Gen.UInt[1, 100_000].Array[6], Gen.Bool, Gen.Bool)
-        .Sample(static (names, limit, numbers, hasDriver, isLocked) =>
-        {
-            ClusterSpec spec = CreateSpec([.. names.Distinct()], limit, numbers, hasDriver, isLocked);
-            DockerSwarm cluster = ClusterMapping.ToDocker(new Cluster { Spec = spec }, hasTokens: true);
-            DockerSwarmSpec received = EngineJson.Read<DockerSwarmSpec>(EngineJson.Write(cluster.Spec).Span);
+    public void Spec_ReadAndSentBack_IsEqual() =>
+        Gen.Select(
+                Gen.String[Gen.Char.AlphaNumeric, 1, 8].Array[0, 3],
+                Gen.Long[-1, 100],
+                Gen.UInt[1, 100_000].Array[6],
+                Gen.Bool,
+                Gen.Bool
+            )
+            .Sample(
+                static (names, limit, numbers, hasDriver, isLocked) =>
+                {
+                    ClusterSpec spec = CreateSpec([.. names.Distinct()], limit, numbers, hasDriver, isLocked);
+                    DockerSwarm cluster = ClusterMapping.ToDocker(new Cluster { Spec = spec }, hasTokens: true);
+                    DockerSwarmSpec received = EngineJson.Read<DockerSwarmSpec>(EngineJson.Write(cluster.Spec).Span);
 
-            return ClusterMapping.FromDocker(received, spec).Equals(spec);
-        });
+                    return ClusterMapping.FromDocker(received, spec).Equals(spec);
+                }
+            );
 
     [Fact]
     public void ToDocker_DuringAChangeOfTheRoot_HasTheNewIssuer()
@@ -30,7 +38,11 @@ public sealed class ClusterMappingTests
         var issuer = new OperatingSystemCertificateIssuer();
         CertificateKeyPair before = issuer.CreateRoot(DateTimeOffset.UtcNow);
         CertificateKeyPair after = issuer.CreateRoot(DateTimeOffset.UtcNow);
-        var root = new RootCA { CaCert = before.CertificatePem, RootRotation = new RootRotation { CaCert = after.CertificatePem } };
+        var root = new RootCA
+        {
+            CaCert = before.CertificatePem,
+            RootRotation = new RootRotation { CaCert = after.CertificatePem },
+        };
 
         DockerSwarm cluster = ClusterMapping.ToDocker(new Cluster { RootCa = root }, hasTokens: false);
 
@@ -64,11 +76,18 @@ public sealed class ClusterMappingTests
                 {
                     names.Select(name => new ExternalCA
                     {
-                        Url = $"https://{name}/sign", Options = { labels }, CaCert = ByteString.CopyFromUtf8(name),
+                        Url = $"https://{name}/sign",
+                        Options = { labels },
+                        CaCert = ByteString.CopyFromUtf8(name),
                     }),
                 },
             },
-            TaskDefaults = hasDriver ? new TaskDefaults { LogDriver = new Driver { Name = "fluentd", Options = { labels } } } : null,
+            TaskDefaults = hasDriver
+                ? new TaskDefaults
+                {
+                    LogDriver = new Driver { Name = "fluentd", Options = { labels } },
+                }
+                : null,
             EncryptionConfig = new EncryptionConfig { AutoLockManagers = isLocked },
         };
     }

@@ -55,15 +55,19 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         EngineApp second = await _kit.StartAsync("node2");
         var options = new HoldingOptions();
         using var membership = new ClusterMembership(
-            new ClusterAccess(second.Node, TimeProvider.System), options, NullLogger<ClusterMembership>.Instance);
+            new ClusterAccess(second.Node, TimeProvider.System),
+            options,
+            NullLogger<ClusterMembership>.Instance
+        );
         var join = new DockerJoinRequest
         {
             ListenAddr = $"10.0.0.{second.Place.Number}:2377",
             RemoteAddrs = ["10.0.0.1:2377"],
             JoinToken = await first.GetTokenAsync("Manager"),
         };
-        EngineApiException late = await Assert.ThrowsAsync<EngineApiException>(
-            () => options.Start(() => membership.JoinAsync(join, TestContext.Current.CancellationToken)));
+        EngineApiException late = await Assert.ThrowsAsync<EngineApiException>(() =>
+            options.Start(() => membership.JoinAsync(join, TestContext.Current.CancellationToken))
+        );
         Assert.Equal(ClusterMembership.JoinContinues, late.Message);
         await options.Joined.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
 
@@ -72,7 +76,10 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
 
         EngineApiException error = await Assert.ThrowsAsync<EngineApiException>(() => leaving);
         Assert.StartsWith(
-            "You are attempting to leave the swarm on a node that is participating as a manager.", error.Message, StringComparison.Ordinal);
+            "You are attempting to leave the swarm on a node that is participating as a manager.",
+            error.Message,
+            StringComparison.Ordinal
+        );
         Assert.Equal(SwarmNodeState.Manager, second.Node.Status.State);
     }
 
@@ -83,7 +90,8 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         using var membership = new ClusterMembership(
             new ClusterAccess(app.Node, TimeProvider.System),
             Options.Create(new DockerEngineApiOptions { JoinTimeout = TestLimits.Hang }),
-            NullLogger<ClusterMembership>.Instance);
+            NullLogger<ClusterMembership>.Instance
+        );
         var join = new DockerJoinRequest
         {
             ListenAddr = "10.0.0.1:2377",
@@ -127,8 +135,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     public async Task Leave_OneOfTwoManagersWithForce_TheOtherKeepsItsMajority()
     {
         (EngineApp first, EngineApp second) = await StartManagersAsync();
-        Assert.Contains(
-            "Removing this node leaves 1 managers out of 2.", (await second.LeaveAsync()).Error, StringComparison.Ordinal);
+        Assert.Contains("Removing this node leaves 1 managers out of 2.", (await second.LeaveAsync()).Error, StringComparison.Ordinal);
 
         Assert.Equal(200, (await second.LeaveAsync("?force=1")).Status);
 
@@ -156,18 +163,24 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     [InlineData(3, 2, "participating as a manager. Removing this node leaves 2 managers out of 5. Without")]
     public void DescribeLoss_SeveralManagers_SaysWhetherTheMajorityIsLost(int reachable, int unreachable, string words)
     {
-        ManagerMember[] members = [.. Enumerable.Range(0, reachable + unreachable).Select(i => new ManagerMember(
-            $"n{i}",
-            $"10.0.0.{i}:2377",
-            i == 0,
-            i < reachable ? RaftMemberStatus.Types.Reachability.Reachable : RaftMemberStatus.Types.Reachability.Unreachable))];
+        ManagerMember[] members =
+        [
+            .. Enumerable
+                .Range(0, reachable + unreachable)
+                .Select(i => new ManagerMember(
+                    $"n{i}",
+                    $"10.0.0.{i}:2377",
+                    i == 0,
+                    i < reachable ? RaftMemberStatus.Types.Reachability.Reachable : RaftMemberStatus.Types.Reachability.Unreachable
+                )),
+        ];
 
         Assert.Contains(words, ClusterMembership.DescribeLoss(members), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void DescribeLoss_ManagerPartDoesNotRun_WarnsAboutTheConsensus() => Assert.Contains(
-        "Doing so may lose the consensus of your cluster.", ClusterMembership.DescribeLoss(null), StringComparison.Ordinal);
+    public void DescribeLoss_ManagerPartDoesNotRun_WarnsAboutTheConsensus() =>
+        Assert.Contains("Doing so may lose the consensus of your cluster.", ClusterMembership.DescribeLoss(null), StringComparison.Ordinal);
 
     private static void WithoutPatience(IServiceCollection services) =>
         services.Configure<DockerEngineApiOptions>(static o => o.JoinTimeout = TimeSpan.Zero);
@@ -179,7 +192,8 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         Assert.Equal(200, (await second.JoinAsync(await first.GetTokenAsync("Manager"))).Status);
         await Eventually.TrueAsync(() =>
             first.Node.Manager!.ManagerStatuses.Members.Count(IsReachable) == 2
-            && second.Node.Manager?.ManagerStatuses.Members.Count(IsReachable) == 2);
+            && second.Node.Manager?.ManagerStatuses.Members.Count(IsReachable) == 2
+        );
         return (first, second);
     }
 

@@ -12,19 +12,23 @@ internal static class ClusterRequests
         "EncryptionConfig":{"AutoLockManagers":false}}
         """;
 
-    public static Task<EngineResponse> InitAsync(this EngineApp app, string more = "", string spec = EmptySpec) => app.PostAsync(
-        "/v1.50/swarm/init",
-        $$"""
-        {"ListenAddr":"10.0.0.{{app.Place.Number}}:2377","AdvertiseAddr":"","DataPathAddr":"","DataPathPort":0,"ForceNewCluster":false,
-        "Spec":{{spec}},"AutoLockManagers":false,"Availability":"","DefaultAddrPool":[],"SubnetSize":24{{more}}}
-        """);
+    public static Task<EngineResponse> InitAsync(this EngineApp app, string more = "", string spec = EmptySpec) =>
+        app.PostAsync(
+            "/v1.50/swarm/init",
+            $$"""
+            {"ListenAddr":"10.0.0.{{app.Place.Number}}:2377","AdvertiseAddr":"","DataPathAddr":"","DataPathPort":0,"ForceNewCluster":false,
+            "Spec":{{spec}},"AutoLockManagers":false,"Availability":"","DefaultAddrPool":[],"SubnetSize":24{{more}}}
+            """
+        );
 
-    public static Task<EngineResponse> JoinAsync(this EngineApp app, string token, string manager = "10.0.0.1:2377") => app.PostAsync(
-        "/v1.50/swarm/join",
-        $$"""
-        {"ListenAddr":"10.0.0.{{app.Place.Number}}:2377","AdvertiseAddr":"","DataPathAddr":"","RemoteAddrs":["{{manager}}"],
-        "JoinToken":"{{token}}","Availability":""}
-        """);
+    public static Task<EngineResponse> JoinAsync(this EngineApp app, string token, string manager = "10.0.0.1:2377") =>
+        app.PostAsync(
+            "/v1.50/swarm/join",
+            $$"""
+            {"ListenAddr":"10.0.0.{{app.Place.Number}}:2377","AdvertiseAddr":"","DataPathAddr":"","RemoteAddrs":["{{manager}}"],
+            "JoinToken":"{{token}}","Availability":""}
+            """
+        );
 
     public static Task<EngineResponse> LeaveAsync(this EngineApp app, string query = "") => app.PostAsync($"/v1.50/swarm/leave{query}", "");
 

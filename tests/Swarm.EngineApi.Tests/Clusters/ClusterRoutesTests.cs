@@ -23,19 +23,23 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
     {
         EngineApp app = await _kit.StartAsync();
 
-        EngineResponse created = await app.PostAsync("/v1.50/swarm/init", """
+        EngineResponse created = await app.PostAsync(
+            "/v1.50/swarm/init",
+            """
             {"ListenAddr":"10.0.0.1:9377","AdvertiseAddr":"10.0.0.1","DataPathAddr":"10.99.0.1","DataPathPort":7789,"ForceNewCluster":false,
             "Spec":{"Labels":null,"Orchestration":{"TaskHistoryRetentionLimit":3},
             "Raft":{"SnapshotInterval":5000,"KeepOldSnapshots":2,"ElectionTick":0,"HeartbeatTick":0},"Dispatcher":{"HeartbeatPeriod":6000000000},
             "CAConfig":{"NodeCertExpiry":2592000000000000},"TaskDefaults":{},"EncryptionConfig":{"AutoLockManagers":false}},
             "AutoLockManagers":false,"Availability":"drain","DefaultAddrPool":["10.20.0.0/16"],"SubnetSize":26}
-            """);
+            """
+        );
 
         Assert.Equal((200, $"\"{app.Node.NodeId}\"\n"), (created.Status, created.Body));
         JsonElement cluster = (await app.GetAsync("/v1.50/swarm")).Json;
         Assert.Equal(
             "ID Version CreatedAt UpdatedAt Spec TLSInfo RootRotationInProgress DefaultAddrPool SubnetSize DataPathPort JoinTokens",
-            string.Join(' ', cluster.EnumerateObject().Select(static p => p.Name)));
+            string.Join(' ', cluster.EnumerateObject().Select(static p => p.Name))
+        );
         string spec = """
             {"Name":"default","Labels":{},"Orchestration":{"TaskHistoryRetentionLimit":3},
             "Raft":{"SnapshotInterval":5000,"KeepOldSnapshots":2,"LogEntriesForSlowFollowers":500,"ElectionTick":10,"HeartbeatTick":1},
@@ -45,10 +49,16 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
         Assert.Equal(spec, cluster.GetProperty("Spec").GetRawText());
         Assert.Equal("[\"10.20.0.0/16\"]", cluster.GetProperty("DefaultAddrPool").GetRawText());
         Assert.Equal((26, 7789), (cluster.GetProperty("SubnetSize").GetInt32(), cluster.GetProperty("DataPathPort").GetInt32()));
-        Assert.StartsWith("-----BEGIN CERTIFICATE-----", cluster.GetProperty("TLSInfo").GetProperty("TrustRoot").GetString(), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-----BEGIN CERTIFICATE-----",
+            cluster.GetProperty("TLSInfo").GetProperty("TrustRoot").GetString(),
+            StringComparison.Ordinal
+        );
         Assert.NotEmpty(cluster.GetProperty("TLSInfo").GetProperty("CertIssuerSubject").GetBytesFromBase64());
         Assert.Equal(
-            NodeSpec.Types.Availability.Drain, (await app.Node.Client.Nodes.GetAsync(app.Node.NodeId, Cancellation)).Spec.Availability);
+            NodeSpec.Types.Availability.Drain,
+            (await app.Node.Client.Nodes.GetAsync(app.Node.NodeId, Cancellation)).Spec.Availability
+        );
 
         app = await _kit.RestartAsync(app);
         await Eventually.TrueAsync(() => app.Node.Status.HasLeader);
@@ -71,19 +81,32 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(",\"AdvertiseAddr\":\"nosuchif\"", 400,
-        "advertise address must be a non-zero IP address or network interface (with optional port number)")]
-    [InlineData(",\"ListenAddr\":\"nosuchif\"", 400, "listen address must be an IP address or network interface (with optional port number)")]
+    [InlineData(
+        ",\"AdvertiseAddr\":\"nosuchif\"",
+        400,
+        "advertise address must be a non-zero IP address or network interface (with optional port number)"
+    )]
+    [InlineData(
+        ",\"ListenAddr\":\"nosuchif\"",
+        400,
+        "listen address must be an IP address or network interface (with optional port number)"
+    )]
     [InlineData(",\"ListenAddr\":\"\"", 400, "invalid ListenAddr \"\": invalid empty address")]
-    [InlineData(",\"DataPathAddr\":\"0.0.0.0\"", 400,
-        "data path address must be a non-zero IP address or network interface (without a port number)")]
+    [InlineData(
+        ",\"DataPathAddr\":\"0.0.0.0\"",
+        400,
+        "data path address must be a non-zero IP address or network interface (without a port number)"
+    )]
     [InlineData(",\"DataPathPort\":80", 500, "Datapath port number is not in valid range (1024-49151) : 80")]
     [InlineData(",\"DefaultAddrPool\":[\"10.0.0.0\"]", 500, "invalid base pool 10.0.0.0: invalid CIDR address: 10.0.0.0")]
     [InlineData(",\"SubnetSize\":30", 500, "subnet size is out of range: 30")]
     [InlineData(",\"Availability\":\"busy\"", 500, "invalid Availability: \"busy\"")]
     [InlineData(",\"Spec\":{\"Name\":\"other\"}", 400, "swarm spec must be named \"default\"")]
-    [InlineData(",\"Spec\":{\"CAConfig\":{\"NodeCertExpiry\":1}}", 400,
-        "rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s")]
+    [InlineData(
+        ",\"Spec\":{\"CAConfig\":{\"NodeCertExpiry\":1}}",
+        400,
+        "rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s"
+    )]
     public async Task Init_InvalidValue_ChangesNothing(string value, int status, string text)
     {
         EngineApp app = await _kit.StartAsync();
@@ -150,7 +173,8 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
 
         await UpdateAsync(app, """{"CAConfig":{"ForceRotate":1}}""");
         await Eventually.TrueAsync("the cluster has a new root certificate", async () =>
-            (await app.GetAsync("/swarm")).Json is var now && !now.GetProperty("RootRotationInProgress").GetBoolean() && RootOf(now) != root);
+            (await app.GetAsync("/swarm")).Json is var now && !now.GetProperty("RootRotationInProgress").GetBoolean() && RootOf(now) != root
+        );
         root = RootOf((await app.GetAsync("/swarm")).Json);
         await UpdateAsync(app, """{"Orchestration":{"TaskHistoryRetentionLimit":2}}""");
 
@@ -163,9 +187,18 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
     [InlineData("", "{}", 400, "invalid swarm version '': strconv.ParseUint: parsing \"\": invalid syntax")]
     [InlineData("?version=1&rotateWorkerToken=maybe", "{}", 400, "invalid value for rotateWorkerToken: maybe")]
     [InlineData("?version=99999", "{\"Spec\":{}}", 500, "rpc error: code = Unknown desc = update out of sequence")]
-    [InlineData("?version=99999", "{\"Name\":\"default\",\"CAConfig\":{\"NodeCertExpiry\":1}}", 400,
-        "rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s")]
-    [InlineData("?version=1", "{\"CAConfig\":{\"ExternalCAs\":[{\"Protocol\":\"acme\",\"URL\":\"https://ca\"}]}}", 400, "invalid protocol: \"acme\"")]
+    [InlineData(
+        "?version=99999",
+        "{\"Name\":\"default\",\"CAConfig\":{\"NodeCertExpiry\":1}}",
+        400,
+        "rpc error: code = InvalidArgument desc = minimum certificate expiry time is: 1h0m0s"
+    )]
+    [InlineData(
+        "?version=1",
+        "{\"CAConfig\":{\"ExternalCAs\":[{\"Protocol\":\"acme\",\"URL\":\"https://ca\"}]}}",
+        400,
+        "invalid protocol: \"acme\""
+    )]
     public async Task Update_InvalidRequest_HasDockersError(string query, string body, int status, string text)
     {
         EngineApp app = await _kit.StartManagerAsync();
@@ -197,13 +230,16 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
     private static async Task<string> ReadKeyAsync(EngineApp app) =>
         (await app.GetAsync("/swarm/unlockkey")).Json.GetProperty("UnlockKey").GetString()!;
 
-    private static Task SetAutoLockAsync(EngineApp app, bool isLocked, bool rotate) => UpdateAsync(
-        app, $$$"""{"EncryptionConfig":{"AutoLockManagers":{{{(isLocked ? "true" : "false")}}}}}""", $"&rotateManagerUnlockKey={rotate}");
+    private static Task SetAutoLockAsync(EngineApp app, bool isLocked, bool rotate) =>
+        UpdateAsync(
+            app,
+            $$$"""{"EncryptionConfig":{"AutoLockManagers":{{{(isLocked ? "true" : "false")}}}}}""",
+            $"&rotateManagerUnlockKey={rotate}"
+        );
 
     // The leader also writes the cluster object, so another version can be current at the next moment.
-    private static Task UpdateAsync(EngineApp app, string spec, string query = "") => Eventually.TrueAsync(
-        "the cluster accepts the update",
-        async () =>
+    private static Task UpdateAsync(EngineApp app, string spec, string query = "") =>
+        Eventually.TrueAsync("the cluster accepts the update", async () =>
         {
             ulong version = VersionOf((await app.GetAsync("/swarm")).Json);
             EngineResponse response = await app.PostAsync($"/swarm/update?version={version}{query}", spec);

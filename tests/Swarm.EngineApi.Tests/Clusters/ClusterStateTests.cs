@@ -55,7 +55,8 @@ public sealed class ClusterStateTests : IAsyncDisposable
             503,
             "You are attempting to leave the swarm on a node that is participating as a manager. Removing the last manager erases all "
                 + "current state of the swarm. Use `--force` to ignore this message. ",
-            await app.LeaveAsync());
+            await app.LeaveAsync()
+        );
         AssertEmpty(await app.LeaveAsync("?force=1"));
         Assert.Equal("inactive", await app.GetStateAsync());
     }
@@ -74,8 +75,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
         Assert.Equal(("active", "", false), Describe(worker));
         DockerSwarmInfo info = SwarmInfo.Create(worker.Node);
         await Eventually.TrueAsync(() => (info = SwarmInfo.Create(worker.Node)).RemoteManagers is not null);
-        Assert.Equal(
-            new DockerPeer { NodeId = manager.Node.NodeId, Addr = "10.0.0.1:2377" }, Assert.Single(info.RemoteManagers!));
+        Assert.Equal(new DockerPeer { NodeId = manager.Node.NodeId, Addr = "10.0.0.1:2377" }, Assert.Single(info.RemoteManagers!));
         Assert.Equal("10.0.0.2", info.NodeAddr);
         AssertError(503, NodeStates.Worker, await worker.GetAsync("/swarm"));
         AssertError(503, NodeStates.Worker, await worker.UnlockAsync("bogus"));
@@ -146,8 +146,9 @@ public sealed class ClusterStateTests : IAsyncDisposable
         EngineApp other = await _kit.StartAsync("node2");
 
         // While the node is off, another program takes its address.
-        app = await _kit.RestartAsync(
-            app, () => other.Node.CreateClusterAsync(static o => o.Listen = "10.0.0.1:2377", TestContext.Current.CancellationToken));
+        app = await _kit.RestartAsync(app, () =>
+            other.Node.CreateClusterAsync(static o => o.Listen = "10.0.0.1:2377", TestContext.Current.CancellationToken)
+        );
 
         Assert.Equal("error", await app.GetStateAsync());
         EngineResponse response = await app.GetAsync("/swarm");

@@ -26,8 +26,11 @@ public sealed class EventMappingTests
 
         Assert.Equal(
             """{"Type":"service","Action":"create","Actor":{"ID":"yx1wncblz1wqj5z0dkvkno5pg","Attributes":{"name":"web"}},"""
-                + "\"" + """scope":"swarm","time":1795447835,"timeNano":1795447835349144314}""" + "\n",
-            Encoding.UTF8.GetString(EngineJson.Write(e, escapesHtml: true).Span));
+                + "\""
+                + """scope":"swarm","time":1795447835,"timeNano":1795447835349144314}"""
+                + "\n",
+            Encoding.UTF8.GetString(EngineJson.Write(e, escapesHtml: true).Span)
+        );
     }
 
     [Fact]
@@ -44,7 +47,8 @@ public sealed class EventMappingTests
         Assert.Equal(("update", 1_795_447_840_000_000_005L), (e.Action, e.TimeNano));
         Assert.Equal(
             ["image.new=nginx:2", "image.old=nginx:1", "name=web", "replicas.new=5", "replicas.old=2", "updatestate.new=rollback_started"],
-            GetAttributes(e));
+            GetAttributes(e)
+        );
     }
 
     [Fact]
@@ -65,16 +69,27 @@ public sealed class EventMappingTests
 
         Assert.Equal(
             [
-                "availability.new=drain", "availability.old=active", "name=node2", "role.new=manager", "role.old=worker", "state.new=ready",
+                "availability.new=drain",
+                "availability.old=active",
+                "name=node2",
+                "role.new=manager",
+                "role.old=worker",
+                "state.new=ready",
                 "state.old=unknown",
             ],
-            GetAttributes(EventMapping.Describe(new StoreChange(ChangeAction.Update, old, node), now: 0)));
+            GetAttributes(EventMapping.Describe(new StoreChange(ChangeAction.Update, old, node), now: 0))
+        );
     }
 
     [Fact]
     public void Describe_RemovedSecret_HasTheCurrentTime()
     {
-        var secret = new Secret { Id = "s", Meta = Written, Spec = new SecretSpec { Annotations = new Annotations { Name = "key" } } };
+        var secret = new Secret
+        {
+            Id = "s",
+            Meta = Written,
+            Spec = new SecretSpec { Annotations = new Annotations { Name = "key" } },
+        };
 
         DockerEvent e = EventMapping.Describe(new StoreChange(ChangeAction.Remove, secret, null), now: 7_000_000_001);
 
@@ -85,15 +100,16 @@ public sealed class EventMappingTests
     private static IEnumerable<string> GetAttributes(DockerEvent e) =>
         e.Actor.Attributes.Select(static a => $"{a.Key}={a.Value}").Order(StringComparer.Ordinal);
 
-    private static Service CreateService(string name) => new()
-    {
-        Id = "yx1wncblz1wqj5z0dkvkno5pg",
-        Meta = Written,
-        Spec = new ServiceSpec
+    private static Service CreateService(string name) =>
+        new()
         {
-            Annotations = new Annotations { Name = name },
-            Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx:1" } },
-            Replicated = new ReplicatedService { Replicas = 2 },
-        },
-    };
+            Id = "yx1wncblz1wqj5z0dkvkno5pg",
+            Meta = Written,
+            Spec = new ServiceSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx:1" } },
+                Replicated = new ReplicatedService { Replicas = 2 },
+            },
+        };
 }

@@ -36,17 +36,22 @@ public sealed class EventRoutesTests : IAsyncDisposable
         Assert.StartsWith(
             $$$"""{"Type":"secret","Action":"create","Actor":{"ID":"{{{id}}}","Attributes":{"name":"key"}},"scope":"swarm","time":""",
             line,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public async Task History_OfClusterAndEngine_IsInTheOrderOfTime()
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.JsonAsync("""
-            {"Type":"container","time":9,"timeNano":9000000000000000000}
-            {"Type":"image","time":1,"timeNano":1000000000}
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.JsonAsync(
+                """
+                {"Type":"container","time":9,"timeNano":9000000000000000000}
+                {"Type":"image","time":1,"timeNano":1000000000}
 
-            """));
+                """
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
         await app.Node.CreateClusterAsync(Cancellation);
         await CreateSecretAsync(app, "key");
@@ -69,18 +74,23 @@ public sealed class EventRoutesTests : IAsyncDisposable
     [Fact]
     public async Task Events_OfANetworkForTasks_HaveTheNetworkOfTheCluster()
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.JsonAsync(call.Path == "/events"
-            ? """
-              {"Type":"network","Action":"create","Actor":{"ID":"e1","Attributes":{"name":"back","type":"swarm-n1"}},"timeNano":1000000000}
-              {"Type":"network","Action":"connect","Actor":{"ID":"e1","Attributes":{"name":"back","type":"swarm-n1"}},"timeNano":2000000000}
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.JsonAsync(
+                call.Path == "/events"
+                    ? """
+                    {"Type":"network","Action":"create","Actor":{"ID":"e1","Attributes":{"name":"back","type":"swarm-n1"}},"timeNano":1000000000}
+                    {"Type":"network","Action":"connect","Actor":{"ID":"e1","Attributes":{"name":"back","type":"swarm-n1"}},"timeNano":2000000000}
 
-              """
-            : """{"Id":"e1","Labels":{"swarm.ext.v1.network.id":"c1"}}"""));
+                    """
+                    : """{"Id":"e1","Labels":{"swarm.ext.v1.network.id":"c1"}}"""
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
 
         Assert.Equal(
             """{"Type":"network","Action":"connect","Actor":{"ID":"c1","Attributes":{"name":"back","type":"overlay"}},"timeNano":2000000000}""",
-            (await app.GetAsync($"/events?since=1&until={Now}")).Body.Trim());
+            (await app.GetAsync($"/events?since=1&until={Now}")).Body.Trim()
+        );
     }
 
     [Fact]
@@ -187,7 +197,11 @@ public sealed class EventRoutesTests : IAsyncDisposable
 
     private static async Task<string> CreateSecretAsync(EngineApp app, string name)
     {
-        var spec = new SecretSpec { Annotations = new Annotations { Name = name }, Data = Google.Protobuf.ByteString.CopyFromUtf8("data") };
+        var spec = new SecretSpec
+        {
+            Annotations = new Annotations { Name = name },
+            Data = Google.Protobuf.ByteString.CopyFromUtf8("data"),
+        };
         return (await app.Node.Client.Secrets.CreateAsync(spec, Cancellation)).Id;
     }
 }

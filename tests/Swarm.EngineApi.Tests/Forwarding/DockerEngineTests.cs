@@ -30,9 +30,12 @@ public sealed class DockerEngineTests : IAsyncDisposable
     [Fact]
     public async Task Response_OfTheEngine_HasTheHeadersOfThisApi()
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.RawAsync(
-            "HTTP/1.1 201 Created\r\nApi-Version: 1.41\r\nServer: Docker/20.10 (linux)\r\nX-Docker-Container-Path-Stat: abc\r\n"
-                + "Connection: close\r\nContent-Length: 2\r\n\r\n{}"));
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.RawAsync(
+                "HTTP/1.1 201 Created\r\nApi-Version: 1.41\r\nServer: Docker/20.10 (linux)\r\nX-Docker-Container-Path-Stat: abc\r\n"
+                    + "Connection: close\r\nContent-Length: 2\r\n\r\n{}"
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
 
         EngineResponse response = await app.PostAsync("/containers/create?name=a", """{"Image":"nginx"}""");
@@ -50,10 +53,14 @@ public sealed class DockerEngineTests : IAsyncDisposable
     [InlineData("false", "&limit=1&size=1", "c1", """all=1&size=1&filters={"status":["running"]}""")]
     public async Task Containers_OfTasks_AreSelectedByTheirLabel(string isTask, string more, string ids, string query)
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.JsonAsync("""
-            [{"Id":"t1","Labels":{"com.docker.swarm.task.id":"1"}},{"Id":"c1","Labels":{}},{"Id":"c2","Labels":null},
-            {"Id":"t2","Labels":{"com.docker.swarm.task.id":"2"}}]
-            """));
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.JsonAsync(
+                """
+                [{"Id":"t1","Labels":{"com.docker.swarm.task.id":"1"}},{"Id":"c1","Labels":{}},{"Id":"c2","Labels":null},
+                {"Id":"t2","Labels":{"com.docker.swarm.task.id":"2"}}]
+                """
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
 
         string filters = Uri.EscapeDataString($$"""{"is-task":["{{isTask}}"],"status":["running"]}""");
@@ -79,8 +86,11 @@ public sealed class DockerEngineTests : IAsyncDisposable
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(app.Address, "/containers/a/wait?condition=next-exit"));
 
-        using HttpResponseMessage response =
-            await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
+        using HttpResponseMessage response = await http.SendAsync(
+            request,
+            HttpCompletionOption.ResponseHeadersRead,
+            TestContext.Current.CancellationToken
+        );
         started.SetResult();
 
         Assert.Equal("""{"StatusCode":0}""", await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken));
@@ -89,8 +99,11 @@ public sealed class DockerEngineTests : IAsyncDisposable
     [Fact]
     public async Task Volume_ThatNobodyHas_HasTheErrorOfTheClusterOnAManager()
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.RawAsync(
-            "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 37\r\n\r\n{\"message\":\"get cv1: no such volume\"}"));
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.RawAsync(
+                "HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 37\r\n\r\n{\"message\":\"get cv1: no such volume\"}"
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
 
         EngineResponse idle = await app.GetAsync("/volumes/cv1");
@@ -119,7 +132,8 @@ public sealed class DockerEngineTests : IAsyncDisposable
         Assert.StartsWith(
             $"the Docker Engine at {engine.Endpoint} cannot be reached: the socket does not exist.",
             rejected.Error,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal((200, 200), (swarm.Status, accepted.Status));
     }
 
@@ -155,16 +169,17 @@ public sealed class DockerEngineTests : IAsyncDisposable
 
         // The late response to the first check ends the problem.
         continues.SetResult();
-        while ((await app.GetAsync("/containers/json")).Status != 200)
-        {
-        }
+        while ((await app.GetAsync("/containers/json")).Status != 200) { }
     }
 
     [Fact]
     public async Task Engine_IsThisApi_RequestsFailWithTheReason()
     {
-        await using var engine = new FakeEngine(static call => call.RawAsync(
-            $"HTTP/1.1 200 OK\r\n{EngineLink.IdentityHeader}: {EngineLink.Identity}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"));
+        await using var engine = new FakeEngine(static call =>
+            call.RawAsync(
+                $"HTTP/1.1 200 OK\r\n{EngineLink.IdentityHeader}: {EngineLink.Identity}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+            )
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
 
         EngineResponse response = await app.GetAsync("/containers/json");

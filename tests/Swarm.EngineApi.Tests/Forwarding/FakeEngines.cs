@@ -9,8 +9,8 @@ namespace Swarm.EngineApi.Tests.Forwarding;
 internal static class FakeEngines
 {
     /// <summary>The start of a response to <c>exec</c> and <c>attach</c>. After it, both sides send bytes.</summary>
-    public const string Upgraded = "HTTP/1.1 101 UPGRADED\r\nContent-Type: application/vnd.docker.raw-stream\r\n"
-        + "Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
+    public const string Upgraded =
+        "HTTP/1.1 101 UPGRADED\r\nContent-Type: application/vnd.docker.raw-stream\r\n" + "Connection: Upgrade\r\nUpgrade: tcp\r\n\r\n";
 
     /// <summary>Creates an engine that responds to the checks itself.</summary>
     /// <param name="respond">Responds to all other requests.</param>

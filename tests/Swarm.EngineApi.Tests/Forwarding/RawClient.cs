@@ -21,9 +21,11 @@ internal sealed class RawClient : IDisposable
     public async Task SendAsync(string text) => await _socket.SendAsync(Encoding.UTF8.GetBytes(text), _limit.Token);
 
     /// <summary>Sends a request that upgrades the connection, as the docker command does.</summary>
-    public Task SendUpgradeAsync(string path, string body = "", string protocol = "tcp") => SendAsync(
-        $"POST {path} HTTP/1.1\r\nHost: api.moby.localhost\r\nConnection: Upgrade\r\nUpgrade: {protocol}\r\n"
-            + $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}");
+    public Task SendUpgradeAsync(string path, string body = "", string protocol = "tcp") =>
+        SendAsync(
+            $"POST {path} HTTP/1.1\r\nHost: api.moby.localhost\r\nConnection: Upgrade\r\nUpgrade: {protocol}\r\n"
+                + $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
+        );
 
     /// <summary>Ends the direction of the client. It still receives.</summary>
     public void EndInput() => _socket.Shutdown(SocketShutdown.Send);

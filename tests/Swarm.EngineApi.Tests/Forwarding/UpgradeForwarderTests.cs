@@ -96,12 +96,15 @@ public sealed class UpgradeForwarderTests : IAsyncDisposable
         await client.SendAsync(
             $"POST /session HTTP/1.1\r\nHost: x\r\n{upgrade}X-Docker-Expose-Session-Name: caf\u00e9\r\n"
                 + "X-Docker-Expose-Session-Grpc-Method: /moby.filesync.v1.FileSync/DiffCopy\r\n"
-                + "X-Docker-Expose-Session-Grpc-Method: /moby.filesync.v1.Auth/Credentials\r\nContent-Length: 0\r\n\r\n");
+                + "X-Docker-Expose-Session-Grpc-Method: /moby.filesync.v1.Auth/Credentials\r\nContent-Length: 0\r\n\r\n"
+        );
         await client.ReadUntilAsync("{}");
 
         FakeCall call = engine.Calls.Single(static c => c.Path == "/session");
         Assert.Equal(
-            "/moby.filesync.v1.FileSync/DiffCopy\n/moby.filesync.v1.Auth/Credentials", call.Headers["X-Docker-Expose-Session-Grpc-Method"]);
+            "/moby.filesync.v1.FileSync/DiffCopy\n/moby.filesync.v1.Auth/Credentials",
+            call.Headers["X-Docker-Expose-Session-Grpc-Method"]
+        );
         Assert.Equal("caf\u00e9"u8.ToArray(), call.Headers["X-Docker-Expose-Session-Name"].Select(static c => (byte)c));
     }
 

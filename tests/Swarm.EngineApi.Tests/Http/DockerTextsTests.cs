@@ -26,18 +26,22 @@ public sealed class DockerTextsTests
     public void Find_OtherRules_HaveDockersTexts()
     {
         AssertText(400, "InvalidArgument desc = Jobs may not have an update config", SpecRules.JobUpdate.Rejection());
+        AssertText(400, "InvalidArgument desc = invalid cpu value 1e-05: Must be at least 0.001", SpecRules.CpuFloor.Rejection(0.00001));
         AssertText(
-            400, "InvalidArgument desc = invalid cpu value 1e-05: Must be at least 0.001", SpecRules.CpuFloor.Rejection(0.00001));
-        AssertText(
-            400, "InvalidArgument desc = malformed secret reference", SpecRules.SecretReference.Rejection("secret", "no ID provided"));
+            400,
+            "InvalidArgument desc = malformed secret reference",
+            SpecRules.SecretReference.Rejection("secret", "no ID provided")
+        );
         AssertText(
             400,
             "InvalidArgument desc = malformed config reference, no target provided",
-            SpecRules.SecretReference.Rejection("config", "no target provided"));
+            SpecRules.SecretReference.Rejection("config", "no target provided")
+        );
         AssertText(
             400,
             "InvalidArgument desc = malformed file secret reference, invalid target file name provided",
-            SpecRules.SecretReference.Rejection("secret", "no file target name provided"));
+            SpecRules.SecretReference.Rejection("secret", "no file target name provided")
+        );
     }
 
     [Theory]

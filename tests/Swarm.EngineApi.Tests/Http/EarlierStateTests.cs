@@ -19,8 +19,9 @@ public sealed class EarlierStateTests
         Assert.DoesNotContain("Warning", before.Headers.Keys);
 
         await lost.Node.DisposeAsync();
-        await Eventually.TrueAsync(
-            "the remaining manager knows no leader", () => Task.FromResult(remaining.Node.Manager!.NoLeaderSince is not null));
+        await Eventually.TrueAsync("the remaining manager knows no leader", () =>
+            Task.FromResult(remaining.Node.Manager!.NoLeaderSince is not null)
+        );
         EngineResponse nodes = await remaining.GetAsync("/nodes");
 
         Assert.Equal(200, nodes.Status);

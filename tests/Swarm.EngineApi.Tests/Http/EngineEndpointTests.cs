@@ -17,33 +17,37 @@ public sealed class EngineEndpointTests : IAsyncLifetime
     private readonly EngineKit _kit = new();
     private EngineApp _app = null!;
 
-    public async ValueTask InitializeAsync() => _app = await _kit.StartAsync(
-        configure: static services => services.Configure<DockerEngineApiOptions>(static o => o.MaxBodyBytes = MaxBodyBytes),
-        map: static routes =>
-        {
-            routes.Post("/test/echo", static async (_, request) => await request.WriteAsync(await request.ReadAsync<DockerDriver>(), 201));
-            routes.Post("/test/forwarded", static async (_, request) =>
+    public async ValueTask InitializeAsync() =>
+        _app = await _kit.StartAsync(
+            configure: static services => services.Configure<DockerEngineApiOptions>(static o => o.MaxBodyBytes = MaxBodyBytes),
+            map: static routes =>
             {
-                await request.ReadAsync<DockerDriver>();
-                using var reader = new StreamReader(request.Http.Request.Body);
-                await request.WriteAsync(Encoding.UTF8.GetBytes(await reader.ReadToEndAsync(request.Aborted)), "text/plain");
-            });
-            routes.Get("/test/{id}/version", static (_, request) => request.WriteAsync($"{request.Path("id")} {request.Version}"));
-            routes.Get("/test/number", static (_, request) => request.WriteAsync($"{request.ObjectVersion("service")}"));
-            routes.Get("/test/secret", static (_, request) => request.WriteAsync($"{request.ObjectVersion("secret")}"));
-            routes.Get("/test/flags", static (_, request) => request.WriteAsync($"{request.Flag("a")} {request.StrictFlag("b")}"));
-            routes.Get("/test/filters", static (_, request) => request.WriteAsync(request.ReadFilters("name")["name"].Single()));
-            routes.Delete("/test/removed", static (_, request) => request.WriteEmptyAsync(StatusCodes.Status204NoContent));
-            routes.Delete("/test/empty", static (_, request) => request.WriteEmptyAsync());
-            routes.Get("/test/defect", static (_, _) => throw new InvalidOperationException("a defect"));
-            routes.Get("/test/control", static (cluster, request) => request.WriteAsync($"{cluster.Control}"));
-            routes.Get("/test/broken", static async (_, request) =>
-            {
-                await request.Http.Response.WriteAsync("first", request.Aborted);
-                await request.Http.Response.Body.FlushAsync(request.Aborted);
-                throw EngineApiException.BadRequest("too late");
-            });
-        });
+                routes.Post("/test/echo", static async (_, request) =>
+                    await request.WriteAsync(await request.ReadAsync<DockerDriver>(), 201)
+                );
+                routes.Post("/test/forwarded", static async (_, request) =>
+                {
+                    await request.ReadAsync<DockerDriver>();
+                    using var reader = new StreamReader(request.Http.Request.Body);
+                    await request.WriteAsync(Encoding.UTF8.GetBytes(await reader.ReadToEndAsync(request.Aborted)), "text/plain");
+                });
+                routes.Get("/test/{id}/version", static (_, request) => request.WriteAsync($"{request.Path("id")} {request.Version}"));
+                routes.Get("/test/number", static (_, request) => request.WriteAsync($"{request.ObjectVersion("service")}"));
+                routes.Get("/test/secret", static (_, request) => request.WriteAsync($"{request.ObjectVersion("secret")}"));
+                routes.Get("/test/flags", static (_, request) => request.WriteAsync($"{request.Flag("a")} {request.StrictFlag("b")}"));
+                routes.Get("/test/filters", static (_, request) => request.WriteAsync(request.ReadFilters("name")["name"].Single()));
+                routes.Delete("/test/removed", static (_, request) => request.WriteEmptyAsync(StatusCodes.Status204NoContent));
+                routes.Delete("/test/empty", static (_, request) => request.WriteEmptyAsync());
+                routes.Get("/test/defect", static (_, _) => throw new InvalidOperationException("a defect"));
+                routes.Get("/test/control", static (cluster, request) => request.WriteAsync($"{cluster.Control}"));
+                routes.Get("/test/broken", static async (_, request) =>
+                {
+                    await request.Http.Response.WriteAsync("first", request.Aborted);
+                    await request.Http.Response.Body.FlushAsync(request.Aborted);
+                    throw EngineApiException.BadRequest("too late");
+                });
+            }
+        );
 
     public ValueTask DisposeAsync() => _kit.DisposeAsync();
 
@@ -81,10 +85,12 @@ public sealed class EngineEndpointTests : IAsyncLifetime
 
         Assert.Equal(
             (400, "{\"message\":\"client version 1.60 is too new. Maximum supported API version is 1.51\"}\n"),
-            (tooNew.Status, tooNew.Body));
+            (tooNew.Status, tooNew.Body)
+        );
         Assert.Equal(
             (400, "client version 1.10 is too old. Minimum supported API version is 1.24, please upgrade your client to a newer version\n"),
-            (tooOld.Status, tooOld.Body));
+            (tooOld.Status, tooOld.Body)
+        );
         Assert.Equal("text/plain; charset=utf-8", tooOld.Headers["Content-Type"]);
     }
 

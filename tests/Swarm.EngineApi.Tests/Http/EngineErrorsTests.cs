@@ -43,10 +43,14 @@ public sealed class EngineErrorsTests
     }
 
     [Fact]
-    public void EachCode_IsInTheTable() => Assert.Equal(
-        Enum.GetValues<SwarmErrorCode>().Length,
-        typeof(EngineErrorsTests).GetMethod(nameof(Find_EachCode_HasDockersStatusAndPrefix))!
-            .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false).Length);
+    public void EachCode_IsInTheTable() =>
+        Assert.Equal(
+            Enum.GetValues<SwarmErrorCode>().Length,
+            typeof(EngineErrorsTests)
+                .GetMethod(nameof(Find_EachCode_HasDockersStatusAndPrefix))!
+                .GetCustomAttributes(typeof(InlineDataAttribute), inherit: false)
+                .Length
+        );
 
     [Fact]
     public void Find_ErrorOfASwarmKitManager_KeepsItsCode()
@@ -64,9 +68,13 @@ public sealed class EngineErrorsTests
         EngineApiException found = EngineErrors.Find(new SwarmException(code, Manager.LeaderForwarding.NoLeader))!;
 
         Assert.Equal(
-            (500, "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. "
-                + "Make sure more than half of the managers are online."),
-            (found.Status, found.Message));
+            (
+                500,
+                "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too few managers are online. "
+                    + "Make sure more than half of the managers are online."
+            ),
+            (found.Status, found.Message)
+        );
     }
 
     [Fact]
@@ -79,7 +87,11 @@ public sealed class EngineErrorsTests
         EngineApp app = await kit.StartManagerAsync();
         SwarmClient client = app.Node.Client;
         var control = new Control.ControlClient(client.Invoker);
-        var spec = new SecretSpec { Annotations = new Annotations { Name = "s1" }, Data = ByteString.CopyFromUtf8("x") };
+        var spec = new SecretSpec
+        {
+            Annotations = new Annotations { Name = "s1" },
+            Data = ByteString.CopyFromUtf8("x"),
+        };
         Secret secret = await client.Secrets.CreateAsync(spec, Cancellation);
         string network = (await client.Networks.CreateAsync(NetworkBuilder.Overlay("net1").Build(), Cancellation)).Id;
         ServiceSpec web = ServiceBuilder.Replicated("web", 1).Image("nginx").Network("net1").Build();
@@ -87,30 +99,32 @@ public sealed class EngineErrorsTests
         ServiceSpec wrong = ServiceBuilder.Replicated("wrong", 1).Image("nginx").Build();
         wrong.Task.Placement = new Placement { Constraints = { "node.role=worker" } };
 
-        await AssertErrorAsync(
-            409, "rpc error: code = AlreadyExists desc = secret s1 already exists", () => client.Secrets.CreateAsync(spec, Cancellation));
+        await AssertErrorAsync(409, "rpc error: code = AlreadyExists desc = secret s1 already exists", () =>
+            client.Secrets.CreateAsync(spec, Cancellation)
+        );
         await AssertErrorAsync(
             409,
             "rpc error: code = AlreadyExists desc = name conflicts with an existing object: service web already exists",
-            () => client.Services.CreateAsync(web, Cancellation));
-        await AssertErrorAsync(
-            409, "network with name net1 already exists", () => client.Networks.CreateAsync(NetworkBuilder.Overlay("net1").Build(), Cancellation));
-        await AssertErrorAsync(
-            400,
-            $"rpc error: code = FailedPrecondition desc = network {network} is in use by service {service}",
-            () => client.Networks.RemoveAsync(network, Cancellation));
-        await AssertErrorAsync(
-            500,
-            "rpc error: code = Unknown desc = constraint expected one operator from ==, !=",
-            () => client.Services.CreateAsync(wrong, Cancellation));
+            () => client.Services.CreateAsync(web, Cancellation)
+        );
+        await AssertErrorAsync(409, "network with name net1 already exists", () =>
+            client.Networks.CreateAsync(NetworkBuilder.Overlay("net1").Build(), Cancellation)
+        );
+        await AssertErrorAsync(400, $"rpc error: code = FailedPrecondition desc = network {network} is in use by service {service}", () =>
+            client.Networks.RemoveAsync(network, Cancellation)
+        );
+        await AssertErrorAsync(500, "rpc error: code = Unknown desc = constraint expected one operator from ==, !=", () =>
+            client.Services.CreateAsync(wrong, Cancellation)
+        );
         await AssertErrorAsync(500, "rpc error: code = Unknown desc = update out of sequence", async () => await control.UpdateSecretAsync(
-            new UpdateSecretRequest
-            {
-                SecretId = secret.Id,
-                SecretVersion = new ObjectVersion { Index = secret.Meta.Version.Index + 1 },
-                Spec = secret.Spec,
-            },
-            cancellationToken: Cancellation));
+                new UpdateSecretRequest
+                {
+                    SecretId = secret.Id,
+                    SecretVersion = new ObjectVersion { Index = secret.Meta.Version.Index + 1 },
+                    Spec = secret.Spec,
+                },
+                cancellationToken: Cancellation
+            ));
     }
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

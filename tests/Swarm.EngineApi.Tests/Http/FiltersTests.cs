@@ -65,7 +65,12 @@ public sealed class FiltersTests
     [InlineData("url=x=y", true)]
     public void MatchesLabels_NameOrValue_MustBeEqual(string label, bool isMatch)
     {
-        var labels = new Dictionary<string, string> { ["a"] = "1", ["b"] = "", ["url"] = "x=y" };
+        var labels = new Dictionary<string, string>
+        {
+            ["a"] = "1",
+            ["b"] = "",
+            ["url"] = "x=y",
+        };
 
         Assert.Equal(isMatch, Filters.Parse($$"""{"label":["{{label}}"]}""").MatchesLabels("label", labels));
     }

@@ -37,7 +37,8 @@ public sealed class GuardedSocketTests : IDisposable
 
         Assert.Equal(
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite,
-            File.GetUnixFileMode(Address.ToString()!));
+            File.GetUnixFileMode(Address.ToString()!)
+        );
     }
 
     [Fact]

@@ -25,7 +25,8 @@ public sealed class UnreadBodyTests : IAsyncDisposable
         EngineApp app = await _kit.StartAsync(configure: static services =>
         {
             services.AddAuthorization(static options =>
-                options.FallbackPolicy = new AuthorizationPolicyBuilder().RequireAssertion(static _ => false).Build());
+                options.FallbackPolicy = new AuthorizationPolicyBuilder().RequireAssertion(static _ => false).Build()
+            );
             services.AddSingleton<IAuthorizationMiddlewareResultHandler, Rejection>();
         });
 
@@ -43,7 +44,8 @@ public sealed class UnreadBodyTests : IAsyncDisposable
         using RawClient client = await RawClient.ConnectAsync(app.Address);
 
         await client.SendAsync(
-            $"POST {path} HTTP/1.1\r\nHost: x\r\n{upgrade}Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n");
+            $"POST {path} HTTP/1.1\r\nHost: x\r\n{upgrade}Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"
+        );
 
         Assert.StartsWith("HTTP/1.1 400 ", await client.ReadUntilAsync("\r\n"), StringComparison.Ordinal);
     }
@@ -52,7 +54,8 @@ public sealed class UnreadBodyTests : IAsyncDisposable
     {
         using RawClient client = await RawClient.ConnectAsync(app.Address);
         await client.SendAsync(
-            $"POST /v1.50/swarm/init HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: {bodyBytes}\r\n\r\n");
+            $"POST /v1.50/swarm/init HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: {bodyBytes}\r\n\r\n"
+        );
 
         Assert.StartsWith($"HTTP/1.1 {status} ", await client.ReadUntilAsync("\r\n"), StringComparison.Ordinal);
     }
@@ -60,7 +63,11 @@ public sealed class UnreadBodyTests : IAsyncDisposable
     private sealed class Rejection : IAuthorizationMiddlewareResultHandler
     {
         public Task HandleAsync(
-            RequestDelegate next, HttpContext context, AuthorizationPolicy policy, PolicyAuthorizationResult authorizeResult)
+            RequestDelegate next,
+            HttpContext context,
+            AuthorizationPolicy policy,
+            PolicyAuthorizationResult authorizeResult
+        )
         {
             Assert.False(authorizeResult.Succeeded);
             context.Response.StatusCode = StatusCodes.Status403Forbidden;

@@ -36,7 +36,8 @@ public sealed class DistributionRoutesTests
 
         Assert.Equal(
             $$"""{"mediaType":"application/vnd.oci.image.index.v1+json","digest":"{{Digest}}","size":66}""",
-            found.Json.GetProperty("Descriptor").GetRawText());
+            found.Json.GetProperty("Descriptor").GetRawText()
+        );
         Assert.Equal("""[{"architecture":"amd64","os":"linux"}]""", found.Json.GetProperty("Platforms").GetRawText());
         Assert.Equal((404, "the registry 127.0.0.1:5000 has no image 127.0.0.1:5000/nosuch"), (missing.Status, missing.Error));
     }
@@ -52,24 +53,28 @@ public sealed class DistributionRoutesTests
         Assert.Equal((404, "page not found"), (response.Status, response.Error));
     }
 
-    private Task<EngineApp> StartAsync(EngineKit kit) => kit.StartAsync(configure: services =>
-    {
-        services.AddSingleton<INodeEngine>(_engine);
-        services.AddSingleton(new ImageResolver(handler: new Registry()));
-    });
+    private Task<EngineApp> StartAsync(EngineKit kit) =>
+        kit.StartAsync(configure: services =>
+        {
+            services.AddSingleton<INodeEngine>(_engine);
+            services.AddSingleton(new ImageResolver(handler: new Registry()));
+        });
 
     private sealed class Registry : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            Task.FromResult(request.RequestUri!.AbsolutePath == "/v2/busybox/manifests/latest"
-                ? new HttpResponseMessage(HttpStatusCode.OK)
-                {
-                    Headers = { { "Docker-Content-Digest", Digest } },
-                    Content = new StringContent(
-                        """{"manifests":[{"platform":{"architecture":"amd64","os":"linux"}}]}""",
-                        Encoding.UTF8,
-                        "application/vnd.oci.image.index.v1+json"),
-                }
-                : new HttpResponseMessage(HttpStatusCode.NotFound));
+            Task.FromResult(
+                request.RequestUri!.AbsolutePath == "/v2/busybox/manifests/latest"
+                    ? new HttpResponseMessage(HttpStatusCode.OK)
+                    {
+                        Headers = { { "Docker-Content-Digest", Digest } },
+                        Content = new StringContent(
+                            """{"manifests":[{"platform":{"architecture":"amd64","os":"linux"}}]}""",
+                            Encoding.UTF8,
+                            "application/vnd.oci.image.index.v1+json"
+                        ),
+                    }
+                    : new HttpResponseMessage(HttpStatusCode.NotFound)
+            );
     }
 }

@@ -28,17 +28,27 @@ public sealed class EngineJsonTests
         Assert.Equal("\"\\u003cb\\u003e \\u0026 é\"\n", Text(EngineJson.Write("<b> & é", escapesHtml: true)));
 
     [Fact]
-    public void Write_AnyText_IsReadAgain() => Gen.String.Sample(text =>
-    {
-        string valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
-        return JsonSerializer.Deserialize<string>(EngineJson.Write(valid).Span) == valid
-            && JsonSerializer.Deserialize<string>(EngineJson.Write(valid, escapesHtml: true).Span) == valid;
-    });
+    public void Write_AnyText_IsReadAgain() =>
+        Gen.String.Sample(text =>
+        {
+            string valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
+            return JsonSerializer.Deserialize<string>(EngineJson.Write(valid).Span) == valid
+                && JsonSerializer.Deserialize<string>(EngineJson.Write(valid, escapesHtml: true).Span) == valid;
+        });
 
     [Fact]
     public void Write_Message_HasTheOrderOfItsProperties_SortedMaps_AndALineEnd()
     {
-        var driver = new DockerDriver { Name = "overlay", Options = new() { ["z"] = "1", ["a"] = "", ["A"] = "2" } };
+        var driver = new DockerDriver
+        {
+            Name = "overlay",
+            Options = new()
+            {
+                ["z"] = "1",
+                ["a"] = "",
+                ["A"] = "2",
+            },
+        };
 
         Assert.Equal("{\"Name\":\"overlay\",\"Options\":{\"A\":\"2\",\"a\":\"\",\"z\":\"1\"}}\n", Text(EngineJson.Write(driver)));
         Assert.Equal("{\"ID\":\"x1\"}\n", Text(EngineJson.Write(new DockerCreated { Id = "x1" })));
@@ -49,20 +59,30 @@ public sealed class EngineJsonTests
     {
         var filled = new Sample
         {
-            Name = "a", Count = 1, Optional = 0, Items = [], Kept = [], Flag = true, Part = new DockerObjectVersion(), Ratio = 0.5f,
+            Name = "a",
+            Count = 1,
+            Optional = 0,
+            Items = [],
+            Kept = [],
+            Flag = true,
+            Part = new DockerObjectVersion(),
+            Ratio = 0.5f,
         };
 
         Assert.Equal("{\"Kept\":null,\"Always\":0}", JsonSerializer.Serialize(new Sample(), Options));
         Assert.Equal(
             "{\"Name\":\"a\",\"Count\":1,\"Optional\":0,\"Kept\":[],\"Flag\":true,\"Part\":{},\"Ratio\":0.5,\"Always\":0}",
-            JsonSerializer.Serialize(filled, Options));
+            JsonSerializer.Serialize(filled, Options)
+        );
     }
 
     [Fact]
     public void Read_Null_BecomesTheDefaultValue()
     {
         Sample sample = JsonSerializer.Deserialize<Sample>(
-            """{"name":null,"COUNT":null,"Optional":null,"Items":null,"Flag":null,"Part":null,"Ratio":null,"unknown":{"a":1}}""", Options)!;
+            """{"name":null,"COUNT":null,"Optional":null,"Items":null,"Flag":null,"Part":null,"Ratio":null,"unknown":{"a":1}}""",
+            Options
+        )!;
 
         Assert.Equal(new Sample(), sample);
     }
@@ -96,24 +116,33 @@ public sealed class EngineJsonTests
     }
 
     [Theory]
-    [InlineData("""{"Mode":{"Replicated":{"Replicas":-1}}}""",
-        "number -1 into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64")]
-    [InlineData("""{"mode":{"Replicated":{"replicas":"2"}}}""",
-        "string into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64")]
-    [InlineData("""{"TaskTemplate":{"ContainerSpec":{"TTY":1}}}""",
-        "number into Go struct field ServiceSpec.TaskTemplate.ContainerSpec.TTY of type bool")]
+    [InlineData(
+        """{"Mode":{"Replicated":{"Replicas":-1}}}""",
+        "number -1 into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64"
+    )]
+    [InlineData(
+        """{"mode":{"Replicated":{"replicas":"2"}}}""",
+        "string into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64"
+    )]
+    [InlineData(
+        """{"TaskTemplate":{"ContainerSpec":{"TTY":1}}}""",
+        "number into Go struct field ServiceSpec.TaskTemplate.ContainerSpec.TTY of type bool"
+    )]
     public void Read_WrongValue_HasTheTextOfGo(string text, string words)
     {
-        EngineApiException error = Assert.Throws<EngineApiException>(
-            () => EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(text)));
+        EngineApiException error = Assert.Throws<EngineApiException>(() =>
+            EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(text))
+        );
 
         Assert.Equal("invalid JSON: json: cannot unmarshal " + words, error.Message);
     }
 
     [Fact]
-    public void Read_Map_HasTextsForNulls() => Assert.Equal(
-        "{\"Options\":{\"a\":\"\",\"b\":\"1\"}}\n",
-        Text(EngineJson.Write(EngineJson.Read<DockerDriver>("""{"Options":{"b":"1","a":null}}"""u8))));
+    public void Read_Map_HasTextsForNulls() =>
+        Assert.Equal(
+            "{\"Options\":{\"a\":\"\",\"b\":\"1\"}}\n",
+            Text(EngineJson.Write(EngineJson.Read<DockerDriver>("""{"Options":{"b":"1","a":null}}"""u8)))
+        );
 
     [Fact]
     public void Read_NullMessage_BecomesAnEmptyMessage() => Assert.Equal(new DockerDriver(), EngineJson.Read<DockerDriver>("null"u8));

@@ -34,12 +34,15 @@ public sealed class GoJsonSyntaxTests
 
     [Fact]
     public void FindError_AnyText_HasTheSameResultAsTheLibrary() =>
-        Gen.Char["{}[]:,\"\\/truefalsn0123.+-eE \n"].Array[0, 12].Select(static chars => new string(chars)).Sample(static text =>
-        {
-            byte[] bytes = Encoding.UTF8.GetBytes(text);
-            bool isValid = GoJsonSyntax.FindError(bytes, out int end) is null && string.IsNullOrWhiteSpace(text[end..]);
-            return isValid == IsValid(bytes);
-        });
+        Gen.Char["{}[]:,\"\\/truefalsn0123.+-eE \n"]
+            .Array[0, 12]
+            .Select(static chars => new string(chars))
+            .Sample(static text =>
+            {
+                byte[] bytes = Encoding.UTF8.GetBytes(text);
+                bool isValid = GoJsonSyntax.FindError(bytes, out int end) is null && string.IsNullOrWhiteSpace(text[end..]);
+                return isValid == IsValid(bytes);
+            });
 
     [Fact]
     public void FindError_ManyOpenLists_NeedsNoStack() =>

@@ -16,7 +16,12 @@ public sealed class LogContextsTests
     [Fact]
     public void Complete_LineOfATask_IsUnchanged()
     {
-        var context = new LogContext { TaskId = "t9", NodeId = "n9", ServiceId = "s" };
+        var context = new LogContext
+        {
+            TaskId = "t9",
+            NodeId = "n9",
+            ServiceId = "s",
+        };
 
         Assert.Same(context, _contexts.Complete(context));
     }
@@ -24,17 +29,38 @@ public sealed class LogContextsTests
     [Fact]
     public void Complete_LineAboutANode_HasATaskOfThisNode()
     {
-        _contexts.Complete(new LogContext { TaskId = "t1", NodeId = "n1", ServiceId = "s" });
+        _contexts.Complete(
+            new LogContext
+            {
+                TaskId = "t1",
+                NodeId = "n1",
+                ServiceId = "s",
+            }
+        );
 
         Assert.Equal(
-            new LogContext { TaskId = "t2", NodeId = "n2", ServiceId = "s" }, _contexts.Complete(new LogContext { NodeId = "n2" }));
+            new LogContext
+            {
+                TaskId = "t2",
+                NodeId = "n2",
+                ServiceId = "s",
+            },
+            _contexts.Complete(new LogContext { NodeId = "n2" })
+        );
     }
 
     // The docker command ends with an error if the task was removed.
     [Fact]
     public void Complete_LineAboutANodeAfterAnUpdate_HasATaskThatExists()
     {
-        _contexts.Complete(new LogContext { TaskId = "t1", NodeId = "n1", ServiceId = "s" });
+        _contexts.Complete(
+            new LogContext
+            {
+                TaskId = "t1",
+                NodeId = "n1",
+                ServiceId = "s",
+            }
+        );
         _state = StoreView.FromObjects(2, [CreateTask("t3", "n1"), CreateTask("t4", "n2")]);
 
         Assert.Equal("t4", _contexts.Complete(new LogContext { NodeId = "n2" }).TaskId);
@@ -48,10 +74,23 @@ public sealed class LogContextsTests
     public void Complete_LineWithoutAnOrigin_HasTheLastTask()
     {
         Assert.Equal("t1", _contexts.Complete(null).TaskId);
-        _contexts.Complete(new LogContext { TaskId = "t2", NodeId = "n2", ServiceId = "s" });
+        _contexts.Complete(
+            new LogContext
+            {
+                TaskId = "t2",
+                NodeId = "n2",
+                ServiceId = "s",
+            }
+        );
 
         Assert.Equal("t2", _contexts.Complete(new LogContext()).TaskId);
     }
 
-    private static ClusterTask CreateTask(string id, string nodeId) => new() { Id = id, NodeId = nodeId, ServiceId = "s" };
+    private static ClusterTask CreateTask(string id, string nodeId) =>
+        new()
+        {
+            Id = id,
+            NodeId = nodeId,
+            ServiceId = "s",
+        };
 }

@@ -23,7 +23,9 @@ public sealed class LogRoutesTests : IAsyncDisposable
         EngineApp app = await _kit.StartManagerAsync();
         ServiceHandle service = await CreateServiceAsync(app);
 
-        using HttpResponseMessage response = await app.OpenAsync("/v1.50/services/printer/logs?stdout=1&stderr=1&details=1&follow=1&tail=all");
+        using HttpResponseMessage response = await app.OpenAsync(
+            "/v1.50/services/printer/logs?stdout=1&stderr=1&details=1&follow=1&tail=all"
+        );
         Assert.Equal("application/vnd.docker.multiplexed-stream", response.Content.Headers.ContentType?.ToString());
         await using Stream logs = await response.Content.ReadAsStreamAsync(Cancellation);
         (int Stream, string Text)[] first = [await ReadFrameAsync(logs), await ReadFrameAsync(logs)];
@@ -34,7 +36,8 @@ public sealed class LogRoutesTests : IAsyncDisposable
         Assert.Equal(2, tasks.Length);
         foreach ((ClusterTask task, (int Stream, string Text)[] lines) in tasks.Zip([first, second]))
         {
-            string details = $"com.docker.swarm.node.id={app.Node.NodeId},com.docker.swarm.service.id={service.Id},"
+            string details =
+                $"com.docker.swarm.node.id={app.Node.NodeId},com.docker.swarm.service.id={service.Id},"
                 + $"com.docker.swarm.task.id={task.Id}";
             Assert.Equal([(1, $"{details} started\n"), (2, $"{details} no input\n")], lines);
         }
@@ -59,7 +62,10 @@ public sealed class LogRoutesTests : IAsyncDisposable
     [InlineData("/services/web/logs?stdout=1&tail=x", 500, "tail value must be a positive integer or \"all\"")]
     [InlineData("/services/web/logs?stdout=1&tail=-1", 500, "negative tail values not supported")]
     [InlineData(
-        "/services/web/logs?stdout=1&since=1m", 500, "could not parse since timestamp: strconv.ParseInt: parsing \"1m\": invalid syntax")]
+        "/services/web/logs?stdout=1&since=1m",
+        500,
+        "could not parse since timestamp: strconv.ParseInt: parsing \"1m\": invalid syntax"
+    )]
     [InlineData("/services/web/logs?stdout=1", 404, "service web not found")]
     [InlineData("/tasks/web/logs?stderr=1", 404, "task web not found")]
     public async Task Logs_WrongRequest_HasDockersError(string path, int status, string text)

@@ -12,14 +12,17 @@ public sealed class LogWriterTests
 {
     private static readonly LogContext Origin = new()
     {
-        NodeId = "v2whic28qr21rhe55lwjy8elj", ServiceId = "u1v5dspzctr4fjiqoqq26pg76", TaskId = "nsm51tv6r99s39ep21a2owr1e",
+        NodeId = "v2whic28qr21rhe55lwjy8elj",
+        ServiceId = "u1v5dspzctr4fjiqoqq26pg76",
+        TaskId = "nsm51tv6r99s39ep21a2owr1e",
     };
 
     // These bytes were recorded from Docker Engine 28.5.
     [Fact]
     public void Write_LineWithTimeAndDetails_HasDockersBytes()
     {
-        const string Recorded = "AQAAAAAAAM0yMDI2LTExLTIzVDE1OjMxOjM3Ljk1ODM4MjIxNFogY29tLmRvY2tlci5zd2FybS5ub2RlLmlkPXYyd2hpYzI4cXIyMXJoZTU1"
+        const string Recorded =
+            "AQAAAAAAAM0yMDI2LTExLTIzVDE1OjMxOjM3Ljk1ODM4MjIxNFogY29tLmRvY2tlci5zd2FybS5ub2RlLmlkPXYyd2hpYzI4cXIyMXJoZTU1"
             + "bHdqeThlbGosY29tLmRvY2tlci5zd2FybS5zZXJ2aWNlLmlkPXUxdjVkc3B6Y3RyNGZqaXFvcXEyNnBnNzYsY29tLmRvY2tlci5zd2FybS50YXNrLmlkPW5zbTUx"
             + "dHY2cjk5czM5ZXAyMWEyb3dyMWUgdGljayAzNWYyZGQwMDA5NzkK";
         LogMessage line = CreateLine("tick 35f2dd000979\n");
@@ -30,9 +33,11 @@ public sealed class LogWriterTests
     }
 
     [Fact]
-    public void Write_ErrorOutputWithoutDetails_HasOnlyItsFrame() => Assert.Equal(
-        "\u0002\0\0\0\0\0\0\u0004err\n",
-        WriteText(CreateLine("err\n", LogStream.Stderr), hasFrames: true, hasTimestamps: false, hasDetails: false));
+    public void Write_ErrorOutputWithoutDetails_HasOnlyItsFrame() =>
+        Assert.Equal(
+            "\u0002\0\0\0\0\0\0\u0004err\n",
+            WriteText(CreateLine("err\n", LogStream.Stderr), hasFrames: true, hasTimestamps: false, hasDetails: false)
+        );
 
     [Fact]
     public void Write_OutputOfATerminal_HasNoFrame()
@@ -40,8 +45,7 @@ public sealed class LogWriterTests
         LogMessage line = CreateLine("a\r\n");
 
         Assert.Equal("a\r\n", WriteText(line, hasFrames: false, hasTimestamps: false, hasDetails: false));
-        Assert.Equal(
-            "0001-01-01T00:00:00.000000000Z a\r\n", WriteText(line, hasFrames: false, hasTimestamps: true, hasDetails: false));
+        Assert.Equal("0001-01-01T00:00:00.000000000Z a\r\n", WriteText(line, hasFrames: false, hasTimestamps: true, hasDetails: false));
     }
 
     [Fact]
@@ -54,7 +58,8 @@ public sealed class LogWriterTests
         Assert.Equal(
             $"com.docker.swarm.node.id={Origin.NodeId},com.docker.swarm.service.id={Origin.ServiceId},"
                 + $"com.docker.swarm.task.id={Origin.TaskId},tag=a+b%2Cc%3D%C3%BC x",
-            WriteText(line, hasFrames: false, hasTimestamps: false, hasDetails: true));
+            WriteText(line, hasFrames: false, hasTimestamps: false, hasDetails: true)
+        );
     }
 
     [Fact]

@@ -42,14 +42,31 @@ public sealed class AddressRangeRulesTests
             * invalid ip-range 10.0.1.1/16: it should be 10.0.0.0/16
             * invalid gateway x: invalid address
             """,
-            error.Message);
+            error.Message
+        );
     }
 
     [Fact]
-    public void Check_Ipv6RangeOfANetworkWithoutIpv6_IsIgnored() => AddressRangeRules.Check(
-        new DockerAddressManagement { Config = [new DockerAddressRange { Subnet = "fd00::1/64" }] }, hasIpv6: false);
+    public void Check_Ipv6RangeOfANetworkWithoutIpv6_IsIgnored() =>
+        AddressRangeRules.Check(
+            new DockerAddressManagement { Config = [new DockerAddressRange { Subnet = "fd00::1/64" }] },
+            hasIpv6: false
+        );
 
-    private static void Check(string subnet, string range, string gateway) => AddressRangeRules.Check(
-        new DockerAddressManagement { Config = [new DockerAddressRange { Subnet = subnet, IpRange = range, Gateway = gateway }] },
-        hasIpv6: true);
+    private static void Check(string subnet, string range, string gateway) =>
+        AddressRangeRules.Check(
+            new DockerAddressManagement
+            {
+                Config =
+                [
+                    new DockerAddressRange
+                    {
+                        Subnet = subnet,
+                        IpRange = range,
+                        Gateway = gateway,
+                    },
+                ],
+            },
+            hasIpv6: true
+        );
 }

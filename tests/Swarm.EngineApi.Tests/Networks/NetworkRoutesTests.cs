@@ -15,11 +15,13 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     [Fact]
     public async Task Overlay_CreatedAndRemoved_HasDockersResponses()
     {
-        EngineResponse created = await CreateAsync("""
+        EngineResponse created = await CreateAsync(
+            """
             {"Name":"net1","Driver":"overlay","Attachable":true,
             "IPAM":{"Driver":"default","Options":{"foo":"bar"},"Config":[{"Subnet":"10.90.0.0/24"}]},
             "Options":{"com.docker.network.driver.mtu":"1400"},"Labels":{"a":"b"}}
-            """);
+            """
+        );
         string id = created.Json.GetProperty("Id").GetString()!;
         await WaitForAddressesAsync("net1");
         JsonElement network = (await App.GetAsync("/v1.50/networks/net1?scope=swarm")).Json;
@@ -27,9 +29,13 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
 
         Assert.Equal((201, $$"""{"Id":"{{id}}","Warning":""}""" + "\n"), (created.Status, created.Body));
         Assert.Equal(
-            """{"com.docker.network.ipam.serial":"true","foo":"bar"}""", network.GetProperty("IPAM").GetProperty("Options").GetRawText());
+            """{"com.docker.network.ipam.serial":"true","foo":"bar"}""",
+            network.GetProperty("IPAM").GetProperty("Options").GetRawText()
+        );
         Assert.Equal(
-            """[{"Subnet":"10.90.0.0/24","Gateway":"10.90.0.1"}]""", network.GetProperty("IPAM").GetProperty("Config").GetRawText());
+            """[{"Subnet":"10.90.0.0/24","Gateway":"10.90.0.1"}]""",
+            network.GetProperty("IPAM").GetProperty("Config").GetRawText()
+        );
         Assert.Equal("1400", network.GetProperty("Options").GetProperty("com.docker.network.driver.mtu").GetString());
         Assert.Equal(("swarm", "overlay"), (network.GetProperty("Scope").GetString(), network.GetProperty("Driver").GetString()));
         Assert.Equal("""{"a":"b"}""", network.GetProperty("Labels").GetRawText());
@@ -69,17 +75,27 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
 
         Assert.Equal(
             (name, "swarm", "overlay", isIngress),
-            (GetName(network), network.GetProperty("Scope").GetString(), network.GetProperty("Driver").GetString(),
-                network.GetProperty("Ingress").GetBoolean()));
+            (
+                GetName(network),
+                network.GetProperty("Scope").GetString(),
+                network.GetProperty("Driver").GetString(),
+                network.GetProperty("Ingress").GetBoolean()
+            )
+        );
     }
 
     [Fact]
     public async Task Get_NetworkWithContainers_ShowsThemAndItsServices()
     {
         string id = (await CreateAsync("""{"Name":"busy","Driver":"overlay"}""")).Json.GetProperty("Id").GetString()!;
-        string service = (await App.PostAsync(
-            "/services/create", """{"Name":"user","TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"Networks":[{"Target":"busy"}]}}"""))
-            .Json.GetProperty("ID").GetString()!;
+        string service = (
+            await App.PostAsync(
+                "/services/create",
+                """{"Name":"user","TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"Networks":[{"Target":"busy"}]}}"""
+            )
+        )
+            .Json.GetProperty("ID")
+            .GetString()!;
         cluster.Engine.Objects["/networks"] = $$$"""
             [{"Name":"busy-swarm-1","Id":"e3","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}},
              {"Name":"busy","Id":"e4","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]
@@ -99,7 +115,8 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         Assert.StartsWith("10.", user.GetProperty("VIP").GetString(), StringComparison.Ordinal);
         Assert.Equal(
             (400, $"rpc error: code = FailedPrecondition desc = network {id} is in use by service {service}"),
-            (removed.Status, removed.Error));
+            (removed.Status, removed.Error)
+        );
     }
 
     [Fact]
@@ -107,14 +124,16 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     {
         cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"}]""";
 
-        foreach (EngineResponse response in (EngineResponse[])
-        [
-            await App.GetAsync("/networks/mine"),
-            await App.GetAsync("/networks/host"),
-            await App.SendAsync(HttpMethod.Delete, "/networks/mine"),
-            await CreateAsync("""{"Name":"other","Driver":"bridge"}"""),
-            await App.PostAsync("/networks/mine/connect", """{"Container":"c1"}"""),
-        ])
+        foreach (
+            EngineResponse response in (EngineResponse[])
+                [
+                    await App.GetAsync("/networks/mine"),
+                    await App.GetAsync("/networks/host"),
+                    await App.SendAsync(HttpMethod.Delete, "/networks/mine"),
+                    await CreateAsync("""{"Name":"other","Driver":"bridge"}"""),
+                    await App.PostAsync("/networks/mine/connect", """{"Container":"c1"}"""),
+                ]
+        )
         {
             Assert.Equal(FixedEngine.Response, response.Json.GetString());
         }
@@ -127,17 +146,26 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         await CreateAsync("""{"Name":"kept","Driver":"overlay","Labels":{"prune":"no"}}""");
         await CreateAsync("""{"Name":"active","Driver":"overlay","Labels":{"prune":"yes"}}""");
         await App.PostAsync(
-            "/services/create", """{"Name":"pruner","TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"Networks":[{"Target":"active"}]}}""");
+            "/services/create",
+            """{"Name":"pruner","TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"Networks":[{"Target":"active"}]}}"""
+        );
         cluster.Engine.Objects["POST /networks/prune"] = """{"NetworksDeleted":["mine"]}""";
         cluster.Engine.Changes.Clear();
 
-        EngineResponse response = await App.SendAsync(HttpMethod.Post, "/networks/prune" + EngineCluster.Filters("""{"label":["prune=yes"]}"""));
+        EngineResponse response = await App.SendAsync(
+            HttpMethod.Post,
+            "/networks/prune" + EngineCluster.Filters("""{"label":["prune=yes"]}""")
+        );
 
         Assert.Equal("""{"NetworksDeleted":["old","mine"]}""" + "\n", response.Body);
         Assert.Equal(
             "/networks/prune" + EngineCluster.Filters("""{"label":["prune=yes"],"label!":["swarm.ext.v1.network.id"]}"""),
-            Assert.Single(cluster.Engine.Changes).Trim());
-        Assert.Equal((200, 404), ((await App.GetAsync("/networks/kept?scope=swarm")).Status, (await App.GetAsync("/networks/old?scope=swarm")).Status));
+            Assert.Single(cluster.Engine.Changes).Trim()
+        );
+        Assert.Equal(
+            (200, 404),
+            ((await App.GetAsync("/networks/kept?scope=swarm")).Status, (await App.GetAsync("/networks/old?scope=swarm")).Status)
+        );
     }
 
     // Engines keep only the networks that have all these labels. So another label would remove networks that the user keeps.
@@ -156,19 +184,28 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     public async Task Container_InANetworkOfTheCluster_CanUseItsId()
     {
         string id = (await CreateAsync("""{"Name":"joined","Driver":"overlay","Attachable":true}""")).Json.GetProperty("Id").GetString()!;
-        cluster.Engine.Objects["/networks"] = $$$"""[{"Name":"joined-swarm-1","Id":"e8","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]""";
+        cluster.Engine.Objects["/networks"] =
+            $$$"""[{"Name":"joined-swarm-1","Id":"e8","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]""";
         cluster.Engine.Objects["/containers/new/json"] =
             """{"State":{"Running":false},"NetworkSettings":{"Networks":{"joined-swarm-1":{}}}}""";
         cluster.Engine.Changes.Clear();
 
         await App.PostAsync(
             "/v1.41/containers/create",
-            """{"HostConfig":{"NetworkMode":"ID"},"NetworkingConfig":{"EndpointsConfig":{"ID":{"Aliases":["a"]}}}}"""
-                .Replace("ID", id, StringComparison.Ordinal));
+            """{"HostConfig":{"NetworkMode":"ID"},"NetworkingConfig":{"EndpointsConfig":{"ID":{"Aliases":["a"]}}}}""".Replace(
+                "ID",
+                id,
+                StringComparison.Ordinal
+            )
+        );
         await App.PostAsync(
             "/containers/create",
-            """{"HostConfig":{"NetworkMode":"bridge"},"NetworkingConfig":{"EndpointsConfig":{"bridge":{},"ID":{}}}}"""
-                .Replace("ID", id, StringComparison.Ordinal));
+            """{"HostConfig":{"NetworkMode":"bridge"},"NetworkingConfig":{"EndpointsConfig":{"bridge":{},"ID":{}}}}""".Replace(
+                "ID",
+                id,
+                StringComparison.Ordinal
+            )
+        );
         await App.PostAsync($"/v1.41/networks/{id}/connect", """{"Container":"new","EndpointConfig":{"Aliases":["b"]}}""");
 
         // An engine would ignore the alias, because the container is already in the network.
@@ -181,7 +218,8 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
                 """/networks/joined-swarm-1/disconnect {"Container":"new"}""",
                 """/networks/joined-swarm-1/connect {"Container":"new","EndpointConfig":{"Aliases":["b"]}}""",
             ],
-            cluster.Engine.Changes);
+            cluster.Engine.Changes
+        );
     }
 
     // Such a node knows only the networks of its engine.
@@ -227,18 +265,24 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         const string Text =
             "Could not attach to network closed: rpc error: code = PermissionDenied desc = network closed not manually attachable";
 
-        foreach ((EngineResponse response, bool isAccepted) in ((EngineResponse, bool)[])
-        [
-            (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"closed"}}"""), false),
-            (await App.PostAsync("/containers/create", """{"NetworkingConfig":{"EndpointsConfig":{"open":{},"closed":{}}}}"""), false),
-            (await App.PostAsync("/networks/closed/connect", """{"Container":"c1"}"""), false),
-            (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"open"}}"""), true),
-            (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"bridge"}}"""), true),
-        ])
+        foreach (
+            (EngineResponse response, bool isAccepted) in ((EngineResponse, bool)[])
+                [
+                    (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"closed"}}"""), false),
+                    (
+                        await App.PostAsync("/containers/create", """{"NetworkingConfig":{"EndpointsConfig":{"open":{},"closed":{}}}}"""),
+                        false
+                    ),
+                    (await App.PostAsync("/networks/closed/connect", """{"Container":"c1"}"""), false),
+                    (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"open"}}"""), true),
+                    (await App.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"bridge"}}"""), true),
+                ]
+        )
         {
             Assert.Equal(
                 isAccepted ? (200, FixedEngine.Response) : (403, Text),
-                (response.Status, isAccepted ? response.Json.GetString() : response.Error));
+                (response.Status, isAccepted ? response.Json.GetString() : response.Error)
+            );
         }
     }
 
@@ -249,24 +293,38 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"},{"Name":"twice","Id":"e5"}]""";
         static string Conflict(string name) => $"network with name {name} already exists";
 
-        foreach ((EngineResponse response, int status, string text) in ((EngineResponse, int, string)[])
-        [
-            (await CreateAsync("""{"Name":"twice","Driver":"overlay"}"""), 409, Conflict("twice")),
-            (await CreateAsync("""{"Name":"twice","Driver":"bridge"}"""), 409, Conflict("twice")),
-            (await CreateAsync("""{"Name":"mine","Driver":"overlay"}"""), 409, Conflict("mine")),
-            (await CreateAsync("""{"Name":"default","Driver":"overlay"}"""), 403,
-                "operation is not permitted on predefined default network "),
-            (await CreateAsync("""{"Name":"odd","Driver":"overlay","IPAM":{"Config":[{"Subnet":"10.91.0.1/24"}]}}"""), 400,
-                "invalid network config:\ninvalid subnet 10.91.0.1/24: it should be 10.91.0.0/24"),
-            (await CreateAsync("""{"Name":"six","Driver":"overlay","EnableIPv4":false}"""), 400,
-                "IPv4 cannot be disabled in a Swarm scoped network"),
-            (await App.GetAsync("/networks/nosuchnet?scope=swarm"), 404, "network nosuchnet not found"),
-            (await App.GetAsync("/networks/twice"), 400, "2 matches found based on name: network twice is ambiguous"),
-            (await App.GetAsync("/networks/x?verbose=maybe"), 400,
-                "invalid value for verbose: maybe: strconv.ParseBool: parsing \"maybe\": invalid syntax"),
-            (await App.GetAsync("/networks" + EngineCluster.Filters("""{"type":["x"]}""")), 500, "invalid filter: 'type'='x'"),
-            (await App.GetAsync("/networks" + EngineCluster.Filters("""{"bogus":["x"]}""")), 400, "invalid filter 'bogus'"),
-        ])
+        foreach (
+            (EngineResponse response, int status, string text) in ((EngineResponse, int, string)[])
+                [
+                    (await CreateAsync("""{"Name":"twice","Driver":"overlay"}"""), 409, Conflict("twice")),
+                    (await CreateAsync("""{"Name":"twice","Driver":"bridge"}"""), 409, Conflict("twice")),
+                    (await CreateAsync("""{"Name":"mine","Driver":"overlay"}"""), 409, Conflict("mine")),
+                    (
+                        await CreateAsync("""{"Name":"default","Driver":"overlay"}"""),
+                        403,
+                        "operation is not permitted on predefined default network "
+                    ),
+                    (
+                        await CreateAsync("""{"Name":"odd","Driver":"overlay","IPAM":{"Config":[{"Subnet":"10.91.0.1/24"}]}}"""),
+                        400,
+                        "invalid network config:\ninvalid subnet 10.91.0.1/24: it should be 10.91.0.0/24"
+                    ),
+                    (
+                        await CreateAsync("""{"Name":"six","Driver":"overlay","EnableIPv4":false}"""),
+                        400,
+                        "IPv4 cannot be disabled in a Swarm scoped network"
+                    ),
+                    (await App.GetAsync("/networks/nosuchnet?scope=swarm"), 404, "network nosuchnet not found"),
+                    (await App.GetAsync("/networks/twice"), 400, "2 matches found based on name: network twice is ambiguous"),
+                    (
+                        await App.GetAsync("/networks/x?verbose=maybe"),
+                        400,
+                        "invalid value for verbose: maybe: strconv.ParseBool: parsing \"maybe\": invalid syntax"
+                    ),
+                    (await App.GetAsync("/networks" + EngineCluster.Filters("""{"type":["x"]}""")), 500, "invalid filter: 'type'='x'"),
+                    (await App.GetAsync("/networks" + EngineCluster.Filters("""{"bogus":["x"]}""")), 400, "invalid filter 'bogus'"),
+                ]
+        )
         {
             Assert.Equal((status, text), (response.Status, response.Error));
         }
@@ -276,8 +334,9 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     public async Task Node_WithoutAClusterOrEngine_HasDockersErrors()
     {
         await using var kit = new EngineKit();
-        EngineApp idle = await kit.StartAsync(
-            configure: static services => services.Configure<DockerEngineApiOptions>(static o => o.Engine = null));
+        EngineApp idle = await kit.StartAsync(configure: static services =>
+            services.Configure<DockerEngineApiOptions>(static o => o.Engine = null)
+        );
 
         EngineResponse created = await idle.PostAsync("/networks/create", """{"Name":"nope","Driver":"overlay"}""");
         EngineResponse missing = await idle.GetAsync("/networks/web");

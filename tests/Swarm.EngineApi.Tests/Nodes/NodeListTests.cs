@@ -38,8 +38,11 @@ public sealed class NodeListTests
     }
 
     // A new copy, as for each request.
-    private static Node CreateManager(bool isLeader) => new()
-    {
-        Id = "a", Spec = new NodeSpec { DesiredRole = NodeRole.Manager }, ManagerStatus = new ManagerStatus { Leader = isLeader },
-    };
+    private static Node CreateManager(bool isLeader) =>
+        new()
+        {
+            Id = "a",
+            Spec = new NodeSpec { DesiredRole = NodeRole.Manager },
+            ManagerStatus = new ManagerStatus { Leader = isLeader },
+        };
 }

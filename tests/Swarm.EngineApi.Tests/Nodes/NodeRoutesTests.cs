@@ -55,7 +55,8 @@ public sealed class NodeRoutesTests(EngineCluster cluster) : IClassFixture<Engin
                 changed.Status.Message = "changed";
                 tx.Update(changed);
             },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
 
         EngineResponse first = await app.PostAsync(path, """{"Labels":{"zone":"a"},"Role":"manager","Availability":"active"}""");
         EngineResponse second = await app.PostAsync(path, """{"Labels":{"zone":"b"},"Role":"manager","Availability":"active"}""");
@@ -101,10 +102,14 @@ public sealed class NodeRoutesTests(EngineCluster cluster) : IClassFixture<Engin
 
         Assert.Equal(
             (400, "rpc error: code = FailedPrecondition desc = attempting to demote the last manager of the swarm"),
-            (demoted.Status, demoted.Error));
+            (demoted.Status, demoted.Error)
+        );
         Assert.Equal(400, removed.Status);
         Assert.StartsWith(
-            $"rpc error: code = FailedPrecondition desc = node {Id} is a cluster manager", removed.Error, StringComparison.Ordinal);
+            $"rpc error: code = FailedPrecondition desc = node {Id} is a cluster manager",
+            removed.Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -124,7 +129,8 @@ public sealed class NodeRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         Assert.Equal((503, NodeStates.Worker), (onWorker.Status, onWorker.Error));
         Assert.Equal(
             (400, $"rpc error: code = FailedPrecondition desc = node {worker.Node.NodeId} is not down and can't be removed"),
-            (rejected.Status, rejected.Error));
+            (rejected.Status, rejected.Error)
+        );
         Assert.Equal((200, "", 1), (removed.Status, removed.Body, (await manager.GetAsync("/nodes")).Json.GetArrayLength()));
     }
 

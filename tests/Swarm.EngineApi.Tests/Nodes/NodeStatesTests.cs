@@ -29,9 +29,10 @@ public sealed class NodeStatesTests
         Assert.Null(NodeStates.FindProblem(Status(SwarmNodeState.Manager, hasManager: true)));
 
     [Fact]
-    public void FindProblem_EachOtherState_HasAText() => Assert.All(
-        Enum.GetValues<SwarmNodeState>().Where(static s => s != SwarmNodeState.Manager),
-        static s => Assert.NotEmpty(NodeStates.FindProblem(Status(s, hasManager: true))!));
+    public void FindProblem_EachOtherState_HasAText() =>
+        Assert.All(Enum.GetValues<SwarmNodeState>().Where(static s => s != SwarmNodeState.Manager), static s =>
+            Assert.NotEmpty(NodeStates.FindProblem(Status(s, hasManager: true))!)
+        );
 
     private static SwarmNodeStatus Status(SwarmNodeState state, bool hasManager) =>
         new(SwarmNodePhase.Running, "n1", "c1", NodeRole.Manager, "", hasManager, hasManager, "")

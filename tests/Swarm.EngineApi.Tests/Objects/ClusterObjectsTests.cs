@@ -12,12 +12,23 @@ public sealed class ClusterObjectsTests
     private const string Web = "aa11aaaaaaaaaaaaaaaaaaaa1";
     private const string Api = "aa22aaaaaaaaaaaaaaaaaaaa2";
 
-    private static readonly StoreView State = StoreView.FromSnapshot(1, new StoreSnapshot
-    {
-        Services = { CreateService(Web, "web"), CreateService(Api, "web-api"), CreateService("bb", "aa11") },
-        Nodes = { CreateNode("n1", "node1"), CreateNode("n2", "node2"), CreateNode("n3", "node2") },
-        Tasks = { new ClusterTask { Id = "t1", Slot = 1, ServiceAnnotations = new Annotations { Name = "web" } } },
-    });
+    private static readonly StoreView State = StoreView.FromSnapshot(
+        1,
+        new StoreSnapshot
+        {
+            Services = { CreateService(Web, "web"), CreateService(Api, "web-api"), CreateService("bb", "aa11") },
+            Nodes = { CreateNode("n1", "node1"), CreateNode("n2", "node2"), CreateNode("n3", "node2") },
+            Tasks =
+            {
+                new ClusterTask
+                {
+                    Id = "t1",
+                    Slot = 1,
+                    ServiceAnnotations = new Annotations { Name = "web" },
+                },
+            },
+        }
+    );
 
     [Theory]
     [InlineData(Web, Web)]
@@ -44,7 +55,8 @@ public sealed class ClusterObjectsTests
         Assert.Equal("n1", ClusterObjects.Find<Node>(State, "node", "node1").Id);
         Assert.Equal(
             "node node2 is ambiguous (2 matches found)",
-            Assert.Throws<EngineApiException>(() => ClusterObjects.Find<Node>(State, "node", "node2")).Message);
+            Assert.Throws<EngineApiException>(() => ClusterObjects.Find<Node>(State, "node", "node2")).Message
+        );
     }
 
     [Fact]
@@ -55,7 +67,16 @@ public sealed class ClusterObjectsTests
     }
 
     private static Service CreateService(string id, string name) =>
-        new() { Id = id, Spec = new ServiceSpec { Annotations = new Annotations { Name = name } } };
+        new()
+        {
+            Id = id,
+            Spec = new ServiceSpec { Annotations = new Annotations { Name = name } },
+        };
 
-    private static Node CreateNode(string id, string name) => new() { Id = id, Description = new NodeDescription { Hostname = name } };
+    private static Node CreateNode(string id, string name) =>
+        new()
+        {
+            Id = id,
+            Description = new NodeDescription { Hostname = name },
+        };
 }

@@ -40,8 +40,14 @@ public sealed class ObjectMappingTests
                     MemoryBytes = 25276510208,
                     Generic =
                     {
-                        new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "gpu-0" } },
-                        new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = "ssd", Value = 5 } },
+                        new GenericResource
+                        {
+                            NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "gpu-0" },
+                        },
+                        new GenericResource
+                        {
+                            DiscreteResourceSpec = new DiscreteGenericResource { Kind = "ssd", Value = 5 },
+                        },
                     },
                 },
                 Engine = new EngineDescription
@@ -75,7 +81,8 @@ public sealed class ObjectMappingTests
             "TLSInfo":{"TrustRoot":"PEM\n","CertIssuerSubject":"YQ==","CertIssuerPublicKey":"Yg=="}},
             "Status":{"State":"ready","Addr":"10.99.0.2"}}
             """,
-            NodeMapping.ToDocker(node));
+            NodeMapping.ToDocker(node)
+        );
     }
 
     [Fact]
@@ -85,7 +92,11 @@ public sealed class ObjectMappingTests
         {
             Id = "dcgjbh261ra0jd5x7d3369081",
             Meta = Meta,
-            Spec = new NetworkSpec { Annotations = new Annotations { Name = "net1", Labels = { ["a"] = "b" } }, Attachable = true },
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "net1", Labels = { ["a"] = "b" } },
+                Attachable = true,
+            },
             DriverState = new Driver
             {
                 Name = "overlay",
@@ -93,7 +104,11 @@ public sealed class ObjectMappingTests
             },
             Ipam = new IPAMOptions
             {
-                Driver = new Driver { Name = "default" }, Configs = { new IPAMConfig { Subnet = "10.90.0.0/24", Gateway = "10.90.0.1" } },
+                Driver = new Driver { Name = "default" },
+                Configs =
+                {
+                    new IPAMConfig { Subnet = "10.90.0.0/24", Gateway = "10.90.0.1" },
+                },
             },
         };
 
@@ -105,7 +120,8 @@ public sealed class ObjectMappingTests
             "ConfigFrom":{"Network":""},"ConfigOnly":false,"Containers":null,
             "Options":{"com.docker.network.driver.mtu":"1400","com.docker.network.driver.overlay.vxlanid_list":"4097"},"Labels":{"a":"b"}}
             """,
-            NetworkResourceMapping.ToDocker(network));
+            NetworkResourceMapping.ToDocker(network)
+        );
     }
 
     [Fact]
@@ -116,7 +132,8 @@ public sealed class ObjectMappingTests
             "CapacityRange":{"RequiredBytes":0,"LimitBytes":0},"Availability":"active"}
             """;
         var request = EngineJson.Read<DockerVolumeRequest>(
-            Encoding.UTF8.GetBytes($$"""{"ClusterVolumeSpec":{{Spec}},"Driver":"csi-nosuch","Name":"cv"}"""));
+            Encoding.UTF8.GetBytes($$"""{"ClusterVolumeSpec":{{Spec}},"Driver":"csi-nosuch","Name":"cv"}""")
+        );
 
         AssertText(
             $$"""
@@ -124,7 +141,15 @@ public sealed class ObjectMappingTests
             "UpdatedAt":"2026-11-23T15:36:21.5Z","Spec":{{Spec}}},"CreatedAt":"2026-11-23 15:36:20.423482813 +0000 UTC",
             "Driver":"csi-nosuch","Labels":null,"Mountpoint":"","Name":"cv","Options":null,"Scope":"global"}
             """,
-            VolumeMapping.ToDocker(new Volume { Id = "tfgq0vsga8g3ntd429zd6nzbf", Meta = Meta, Spec = VolumeMapping.ToSpec(request) }));
+            VolumeMapping.ToDocker(
+                new Volume
+                {
+                    Id = "tfgq0vsga8g3ntd429zd6nzbf",
+                    Meta = Meta,
+                    Spec = VolumeMapping.ToSpec(request),
+                }
+            )
+        );
     }
 
     [Fact]
@@ -143,11 +168,13 @@ public sealed class ObjectMappingTests
     [Fact]
     public void Network_AllSettings_AreKept()
     {
-        var request = EngineJson.Read<DockerNetworkRequest>("""
+        var request = EngineJson.Read<DockerNetworkRequest>(
+            """
             {"Name":"n","Driver":"overlay","EnableIPv6":true,"Internal":true,"Attachable":true,"Ingress":false,"ConfigFrom":{"Network":"c"},
             "IPAM":{"Options":{"x":"y"},"Config":[{"Subnet":"10.1.0.0/24","IPRange":"10.1.0.0/25","Gateway":"10.1.0.1",
             "AuxiliaryAddresses":{"r":"10.1.0.9"}}]},"Options":{"encrypted":""},"Labels":{"a":"b"}}
-            """u8);
+            """u8
+        );
 
         Assert.Equal(
             new NetworkSpec
@@ -165,15 +192,19 @@ public sealed class ObjectMappingTests
                     {
                         new IPAMConfig
                         {
-                            Subnet = "10.1.0.0/24", Range = "10.1.0.0/25", Gateway = "10.1.0.1", Reserved = { ["r"] = "10.1.0.9" },
+                            Subnet = "10.1.0.0/24",
+                            Range = "10.1.0.0/25",
+                            Gateway = "10.1.0.1",
+                            Reserved = { ["r"] = "10.1.0.9" },
                         },
                     },
                 },
             },
-            NetworkResourceMapping.ToSpec(request));
+            NetworkResourceMapping.ToSpec(request)
+        );
     }
 
     // The expected texts have line breaks only so that people can read them.
-    private static void AssertText<T>(string expected, T message) => Assert.Equal(
-        expected.ReplaceLineEndings("") + "\n", Encoding.UTF8.GetString(EngineJson.Write(message).Span));
+    private static void AssertText<T>(string expected, T message) =>
+        Assert.Equal(expected.ReplaceLineEndings("") + "\n", Encoding.UTF8.GetString(EngineJson.Write(message).Span));
 }

@@ -19,7 +19,9 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         JsonElement found = (await App.GetAsync($"/{kind}s/life")).Json;
         ulong version = found.GetProperty("Version").GetProperty("Index").GetUInt64();
         EngineResponse changed = await App.PostAsync(
-            FormattableString.Invariant($"/{kind}s/{id}/update?version={version}"), """{"Name":"life","Labels":{"env":"prod"}}""");
+            FormattableString.Invariant($"/{kind}s/{id}/update?version={version}"),
+            """{"Name":"life","Labels":{"env":"prod"}}"""
+        );
         EngineResponse list = await App.GetAsync($"/{kind}s" + EngineCluster.Filters("""{"label":["env=prod"],"name":["lif"]}"""));
         EngineResponse removed = await App.SendAsync(HttpMethod.Delete, $"/{kind}s/{id[..10]}");
 
@@ -41,20 +43,41 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         await AssertErrorAsync(HttpMethod.Delete, $"/{kind}s/nosuch", null, 404, $"{kind} nosuch not found");
         await AssertErrorAsync(HttpMethod.Post, $"/{kind}s/known/update", "{}", 400, $"invalid {kind} version");
         await AssertErrorAsync(
-            HttpMethod.Post, $"/{kind}s/known/update?version=999999", """{"Name":"known"}""", 500,
-            "rpc error: code = Unknown desc = update out of sequence");
+            HttpMethod.Post,
+            $"/{kind}s/known/update?version=999999",
+            """{"Name":"known"}""",
+            500,
+            "rpc error: code = Unknown desc = update out of sequence"
+        );
         await AssertErrorAsync(
-            HttpMethod.Post, $"/{kind}s/create", """{"Name":"known","Data":"eA=="}""", 409,
-            $"rpc error: code = AlreadyExists desc = {kind} known already exists");
+            HttpMethod.Post,
+            $"/{kind}s/create",
+            """{"Name":"known","Data":"eA=="}""",
+            409,
+            $"rpc error: code = AlreadyExists desc = {kind} known already exists"
+        );
         await AssertErrorAsync(
-            HttpMethod.Post, $"/{kind}s/create", """{"Name":"bad name!","Data":"eA=="}""", 400,
+            HttpMethod.Post,
+            $"/{kind}s/create",
+            """{"Name":"bad name!","Data":"eA=="}""",
+            400,
             "rpc error: code = InvalidArgument desc = invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, "
-                + "and the start and end character must be [a-zA-Z0-9]");
+                + "and the start and end character must be [a-zA-Z0-9]"
+        );
         await AssertErrorAsync(
-            HttpMethod.Post, $"/v1.36/{kind}s/create", """{"Name":"t","Data":"eA==","Templating":{"Name":"golang"}}""", 400,
-            $"{kind} templating is not supported on the specified API version: 1.36");
+            HttpMethod.Post,
+            $"/v1.36/{kind}s/create",
+            """{"Name":"t","Data":"eA==","Templating":{"Name":"golang"}}""",
+            400,
+            $"{kind} templating is not supported on the specified API version: 1.36"
+        );
         await AssertErrorAsync(
-            HttpMethod.Get, $"/{kind}s" + EngineCluster.Filters("""{"bogus":["a"]}"""), null, 400, "invalid filter 'bogus'");
+            HttpMethod.Get,
+            $"/{kind}s" + EngineCluster.Filters("""{"bogus":["a"]}"""),
+            null,
+            400,
+            "invalid filter 'bogus'"
+        );
     }
 
     [Theory]
@@ -68,12 +91,17 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
             $$"""
             {"Name":"{{kind}}-user","TaskTemplate":{"ContainerSpec":{"Image":"nginx","{{list}}":[
             {"File":{"Name":"f","UID":"0","GID":"0","Mode":292},"{{idName}}":"{{id}}","{{nameName}}":"used"}]} } }
-            """);
+            """
+        );
 
         Assert.Equal(201, service.Status);
         await AssertErrorAsync(
-            HttpMethod.Delete, $"/{kind}s/used", null, 400,
-            $"rpc error: code = InvalidArgument desc = {kind} 'used' is in use by the following service: {kind}-user");
+            HttpMethod.Delete,
+            $"/{kind}s/used",
+            null,
+            400,
+            $"rpc error: code = InvalidArgument desc = {kind} 'used' is in use by the following service: {kind}-user"
+        );
     }
 
     // docker stack deploy finds an object by its name, updates it by its id, and uses the id from a list for its services.
@@ -88,7 +116,8 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
 
         // swarmctl stack deploy with new data.
         string second = await CreateAsync(
-            $$"""{"Name":"st_pw.v2","Labels":{ {{Stack}},"swarm.ext.v1.version-of":"st_pw","swarm.ext.v1.version":"2"},"Data":"Mg=="}""");
+            $$"""{"Name":"st_pw.v2","Labels":{ {{Stack}},"swarm.ext.v1.version-of":"st_pw","swarm.ext.v1.version":"2"},"Data":"Mg=="}"""
+        );
         Assert.Equal($"st_pw {second}, st_pw.v1 {first}", await ListAsync());
 
         // The docker command compares the name of a reference with the names in the list.
@@ -98,7 +127,8 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
             $$$"""
             {"Name":"reads-{{{kind}}}","TaskTemplate":{"ContainerSpec":{"Image":"nginx",
             "{{{type}}}s":[{"{{{type}}}ID":"{{{second}}}","{{{type}}}Name":"st_pw.v2","File":{"Name":"pw","UID":"0","GID":"0","Mode":292} }]} } }
-            """);
+            """
+        );
         Assert.Contains($"\"{type}Name\":\"st_pw\"", (await App.GetAsync($"/services/reads-{kind}")).Body, StringComparison.Ordinal);
         Assert.Equal(200, (await App.SendAsync(HttpMethod.Delete, $"/services/reads-{kind}")).Status);
 
@@ -119,13 +149,20 @@ public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         {
             JsonElement found = (await App.GetAsync($"/{kind}s/st_pw")).Json;
             string path = FormattableString.Invariant(
-                $"/{kind}s/{found.GetProperty("ID")}/update?version={found.GetProperty("Version").GetProperty("Index").GetUInt64()}");
+                $"/{kind}s/{found.GetProperty("ID")}/update?version={found.GetProperty("Version").GetProperty("Index").GetUInt64()}"
+            );
             EngineResponse updated = await App.PostAsync(path, $$"""{"Name":"st_pw","Labels":{ {{Stack}} },"Data":"{{data}}"}""");
             Assert.Equal((200, ""), (updated.Status, updated.Body));
         }
 
-        async Task<string> ListAsync() => string.Join(", ", (await App.GetAsync(list)).Json.EnumerateArray()
-            .Select(static o => $"{o.GetProperty("Spec").GetProperty("Name")} {o.GetProperty("ID")}").Order(StringComparer.Ordinal));
+        async Task<string> ListAsync() =>
+            string.Join(
+                ", ",
+                (await App.GetAsync(list))
+                    .Json.EnumerateArray()
+                    .Select(static o => $"{o.GetProperty("Spec").GetProperty("Name")} {o.GetProperty("ID")}")
+                    .Order(StringComparer.Ordinal)
+            );
     }
 
     [Fact]

@@ -71,8 +71,11 @@ public sealed class RecordedServiceTests
     private static ServiceSpec ReadRequest(string name, DockerService recorded)
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Recorded.Read($"{name}.request"));
-        foreach ((DockerNetworkAttachmentConfig sent, DockerNetworkAttachmentConfig stored) in
-            (request.TaskTemplate.Networks ?? []).Zip(recorded.Spec.TaskTemplate.Networks ?? []))
+        foreach (
+            (DockerNetworkAttachmentConfig sent, DockerNetworkAttachmentConfig stored) in (request.TaskTemplate.Networks ?? []).Zip(
+                recorded.Spec.TaskTemplate.Networks ?? []
+            )
+        )
         {
             sent.Target = stored.Target;
         }
@@ -81,32 +84,41 @@ public sealed class RecordedServiceTests
     }
 
     // The cluster decides these values, so the test uses the recorded values.
-    private static Service Store(ServiceSpec spec, DockerService recorded) => new()
-    {
-        Id = recorded.Id,
-        Meta = new Meta
+    private static Service Store(ServiceSpec spec, DockerService recorded) =>
+        new()
         {
-            Version = new() { Index = recorded.Version.Index },
-            CreatedAt = ReadTime(recorded.CreatedAt),
-            UpdatedAt = ReadTime(recorded.UpdatedAt),
-        },
-        Spec = spec,
-        Endpoint = recorded.Endpoint.Spec.Mode.Length == 0 ? null : new Endpoint
-        {
-            Spec = EndpointMapping.ToStored(recorded.Endpoint.Spec),
-            Ports = { EndpointMapping.ToStored(new DockerEndpointSpec { Ports = recorded.Endpoint.Ports })!.Ports },
-            VirtualIps =
+            Id = recorded.Id,
+            Meta = new Meta
             {
-                (recorded.Endpoint.VirtualIps ?? []).Select(static v =>
-                    new Endpoint.Types.VirtualIP { NetworkId = v.NetworkId, Addr = v.Addr }),
+                Version = new() { Index = recorded.Version.Index },
+                CreatedAt = ReadTime(recorded.CreatedAt),
+                UpdatedAt = ReadTime(recorded.UpdatedAt),
             },
-        },
-        JobStatus = recorded.JobStatus is not { } job ? null : new JobStatus
-        {
-            JobIteration = new() { Index = job.JobIteration.Index },
-            LastExecution = ReadTime(job.LastExecution),
-        },
-    };
+            Spec = spec,
+            Endpoint =
+                recorded.Endpoint.Spec.Mode.Length == 0
+                    ? null
+                    : new Endpoint
+                    {
+                        Spec = EndpointMapping.ToStored(recorded.Endpoint.Spec),
+                        Ports = { EndpointMapping.ToStored(new DockerEndpointSpec { Ports = recorded.Endpoint.Ports })!.Ports },
+                        VirtualIps =
+                        {
+                            (recorded.Endpoint.VirtualIps ?? []).Select(static v => new Endpoint.Types.VirtualIP
+                            {
+                                NetworkId = v.NetworkId,
+                                Addr = v.Addr,
+                            }),
+                        },
+                    },
+            JobStatus = recorded.JobStatus is not { } job
+                ? null
+                : new JobStatus
+                {
+                    JobIteration = new() { Index = job.JobIteration.Index },
+                    LastExecution = ReadTime(job.LastExecution),
+                },
+        };
 
     private static Timestamp ReadTime(string text) => Timestamp.Parser.ParseJson($"\"{text}\"");
 }

@@ -26,8 +26,9 @@ public sealed partial class ServiceFlagTests
 
     private static readonly JsonSerializerOptions _plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    private static readonly Dictionary<string, (string Request, string Result)> _rows = Row().Matches(Read("service-flags.md")).ToDictionary(
-        static row => row.Groups["command"].Value, static row => (row.Groups["request"].Value, row.Groups["result"].Value));
+    private static readonly Dictionary<string, (string Request, string Result)> _rows = Row()
+        .Matches(Read("service-flags.md"))
+        .ToDictionary(static row => row.Groups["command"].Value, static row => (row.Groups["request"].Value, row.Groups["result"].Value));
 
     public static TheoryData<string> Commands => [.. _rows.Keys];
 
@@ -55,8 +56,13 @@ public sealed partial class ServiceFlagTests
         // Without changes, the table has an explanation.
         Assert.Equal(result.StartsWith('`') ? result : "", changes);
         Assert.NotEmpty(result);
-        Assert.All(Test().Matches(result), static test => Assert.NotNull(
-            typeof(ServiceFlagTests).Assembly.GetType($"{typeof(ServiceFlagTests).Namespace}.{test.Groups[1]}")?.GetMethod(test.Groups[2].Value)));
+        Assert.All(Test().Matches(result), static test =>
+            Assert.NotNull(
+                typeof(ServiceFlagTests)
+                    .Assembly.GetType($"{typeof(ServiceFlagTests).Namespace}.{test.Groups[1]}")
+                    ?.GetMethod(test.Groups[2].Value)
+            )
+        );
     }
 
     [Fact]
@@ -64,9 +70,9 @@ public sealed partial class ServiceFlagTests
     {
         HashSet<string>[] commands = [.. _rows.Keys.Select(static c => c.Split(' ', ',', '=').ToHashSet(StringComparer.Ordinal))];
 
-        Assert.All(
-            Read("service-flags.txt").Split('\n', StringSplitOptions.RemoveEmptyEntries),
-            flag => Assert.Contains(commands, c => c.IsSupersetOf(flag.Split(' '))));
+        Assert.All(Read("service-flags.txt").Split('\n', StringSplitOptions.RemoveEmptyEntries), flag =>
+            Assert.Contains(commands, c => c.IsSupersetOf(flag.Split(' ')))
+        );
     }
 
     // What the manager stores.
@@ -110,7 +116,10 @@ public sealed partial class ServiceFlagTests
     private static IEnumerable<string> Compare(JsonNode? before, JsonNode? after, string path) =>
         JsonNode.DeepEquals(before, after) ? []
         : before is JsonObject former && after is JsonObject current
-            ? former.Concat(current).Select(static field => field.Key).Distinct()
+            ? former
+                .Concat(current)
+                .Select(static field => field.Key)
+                .Distinct()
                 .SelectMany(name => Compare(former[name], current[name], $"{path}.{name}"))
         : [$"`{path.TrimStart('.')}: {after?.ToJsonString(_plain) ?? "null"}`"];
 

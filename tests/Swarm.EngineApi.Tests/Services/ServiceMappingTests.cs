@@ -28,24 +28,34 @@ public sealed class ServiceMappingTests
     [InlineData("""{"TaskTemplate":T,"UpdateConfig":{"FailureAction":"x"}}""", "unrecognized update failure action x")]
     [InlineData("""{"TaskTemplate":T,"RollbackConfig":{"Order":"x"}}""", "unrecognized update order x")]
     [InlineData(
-        """{"TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"RestartPolicy":{"Condition":"x"}}}""", "invalid RestartCondition: \"x\"")]
+        """{"TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"RestartPolicy":{"Condition":"x"}}}""",
+        "invalid RestartCondition: \"x\""
+    )]
     [InlineData("""{"TaskTemplate":{"ContainerSpec":{"Mounts":[{"Type":"image"}]}}}""", "invalid MountType: \"image\"")]
     [InlineData(
-        """{"TaskTemplate":{"ContainerSpec":{"Mounts":[{"BindOptions":{"Propagation":"x"}}]}}}""", "invalid MountPropagation: \"x\"")]
+        """{"TaskTemplate":{"ContainerSpec":{"Mounts":[{"BindOptions":{"Propagation":"x"}}]}}}""",
+        "invalid MountPropagation: \"x\""
+    )]
     [InlineData(
-        """{"TaskTemplate":{"ContainerSpec":{"Configs":[{"ConfigID":"x"}]}}}""", "invalid Config: either File or Runtime should be set")]
+        """{"TaskTemplate":{"ContainerSpec":{"Configs":[{"ConfigID":"x"}]}}}""",
+        "invalid Config: either File or Runtime should be set"
+    )]
     [InlineData(
         """{"TaskTemplate":{"ContainerSpec":{"Configs":[{"File":{},"Runtime":{}}]}}}""",
-        "invalid Config: cannot specify both File and Runtime")]
+        "invalid Config: cannot specify both File and Runtime"
+    )]
     [InlineData(
         """{"TaskTemplate":{"ContainerSpec":{"Privileges":{"CredentialSpec":{}}}}}""",
-        "invalid CredentialSpec: must either provide \"file\", \"registry\", or \"config\" for credential spec")]
+        "invalid CredentialSpec: must either provide \"file\", \"registry\", or \"config\" for credential spec"
+    )]
     [InlineData(
         """{"TaskTemplate":{"ContainerSpec":{"Privileges":{"CredentialSpec":{"File":"a","Config":"b"}}}}}""",
-        "invalid CredentialSpec: cannot specify both \"config\" and \"file\" credential specs")]
+        "invalid CredentialSpec: cannot specify both \"config\" and \"file\" credential specs"
+    )]
     [InlineData(
         """{"TaskTemplate":{"ContainerSpec":{"Privileges":{"CredentialSpec":{"File":"a","Config":"b","Registry":"c"}}}}}""",
-        "invalid CredentialSpec: cannot specify both \"config\", \"file\", and \"registry\" credential specs")]
+        "invalid CredentialSpec: cannot specify both \"config\", \"file\", and \"registry\" credential specs"
+    )]
     public void ToSpec_InvalidSpec_IsRejectedWithDockersText(string json, string text)
     {
         EngineApiException error = Assert.Throws<EngineApiException>(() => Convert(json));
@@ -57,7 +67,8 @@ public sealed class ServiceMappingTests
     public void ToSpec_NullItems_HaveNoEffect()
     {
         ServiceSpec spec = Convert(
-            """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Mounts":[null],"Secrets":[null],"Labels":null},"Networks":[null]}}""");
+            """{"Name":"web","TaskTemplate":{"ContainerSpec":{"Mounts":[null],"Secrets":[null],"Labels":null},"Networks":[null]}}"""
+        );
 
         Assert.Equal((0, 0, 0), (spec.Task.Container.Mounts.Count, spec.Task.Container.Secrets.Count, spec.Task.Networks.Count));
     }
@@ -118,7 +129,8 @@ public sealed class ServiceMappingTests
         ServiceSpec stored = Convert(
             """
             {"Name":"web","TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Retries":3},"Mounts":[{"Type":"tmpfs","TmpfsOptions":{}}]}}}
-            """);
+            """
+        );
         stored.Task.Container.Healthcheck.Interval = new Duration();
         stored.Task.Container.Healthcheck.StartInterval = new Duration();
         stored.Task.Container.Mounts[0].TmpfsOptions.Options = "null";
@@ -143,7 +155,8 @@ public sealed class ServiceMappingTests
         EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(sent, ApiVersion.Newest, stored));
         Assert.Equal(
             (400, "the service runs work of the kind process, not containers: change this work with \"swarmctl service update\""),
-            (error.Status, error.Message));
+            (error.Status, error.Message)
+        );
     }
 
     [Fact]
@@ -161,7 +174,10 @@ public sealed class ServiceMappingTests
     [InlineData(UpdateStatus.Types.UpdateState.RollbackCompleted, "rollback_completed", "rollback completed")]
     public void ToDocker_Rollback_HasDockersMessage(UpdateStatus.Types.UpdateState state, string name, string message)
     {
-        var service = new Service { UpdateStatus = new UpdateStatus { State = state, Message = "update rolled back due to a failure" } };
+        var service = new Service
+        {
+            UpdateStatus = new UpdateStatus { State = state, Message = "update rolled back due to a failure" },
+        };
 
         DockerUpdateStatus shown = ServiceMapping.ToDocker(service).UpdateStatus!;
 
@@ -171,7 +187,10 @@ public sealed class ServiceMappingTests
     [Fact]
     public void ToDocker_LabelOfTheTrace_IsHidden()
     {
-        var spec = new ServiceSpec { Annotations = new Annotations { Name = "web", Labels = { ["a"] = "b", [TraceLabel.Name] = "x" } } };
+        var spec = new ServiceSpec
+        {
+            Annotations = new Annotations { Name = "web", Labels = { ["a"] = "b", [TraceLabel.Name] = "x" } },
+        };
 
         Assert.Equal(["a"], ServiceSpecMapping.ToDocker(spec).Labels!.Keys);
     }
@@ -179,7 +198,11 @@ public sealed class ServiceMappingTests
     [Fact]
     public void ToDocker_OptionsThatAreNoJson_AreHidden()
     {
-        var mount = new Mount { Type = Mount.Types.Type.Tmpfs, TmpfsOptions = new() { SizeBytes = 1, Options = "noexec" } };
+        var mount = new Mount
+        {
+            Type = Mount.Types.Type.Tmpfs,
+            TmpfsOptions = new() { SizeBytes = 1, Options = "noexec" },
+        };
 
         Assert.Equal(new DockerTmpfsOptions { SizeBytes = 1 }, MountMapping.ToDocker(mount).TmpfsOptions);
     }
@@ -192,22 +215,40 @@ public sealed class ServiceMappingTests
     }
 
     // A service with values that the Engine API does not have.
-    private static ServiceSpec CreateStored() => new()
-    {
-        Annotations = new Annotations { Name = "web", Indices = { new IndexEntry { Key = "k", Val = "v" } } },
-        Task = new TaskSpec
+    private static ServiceSpec CreateStored() =>
+        new()
         {
-            Container = new ContainerSpec { Image = "nginx", PullOptions = new PullOptions { RegistryAuth = "secret" } },
-            Resources = new ResourceRequirements
+            Annotations = new Annotations
             {
-                Limits = new Resources { NanoCpus = 1_000_000_000 },
-                SwapBytes = -1,
-                MemorySwappiness = 0,
+                Name = "web",
+                Indices =
+                {
+                    new IndexEntry { Key = "k", Val = "v" },
+                },
             },
-            Networks = { new NetworkAttachmentConfig { Target = "net1", Addresses = { "10.0.1.9" } } },
-            ResourceReferences = { new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret } },
-        },
-        Replicated = new ReplicatedService { Replicas = 2 },
-        Update = new UpdateConfig { Parallelism = 1, Monitor = new Duration() },
-    };
+            Task = new TaskSpec
+            {
+                Container = new ContainerSpec
+                {
+                    Image = "nginx",
+                    PullOptions = new PullOptions { RegistryAuth = "secret" },
+                },
+                Resources = new ResourceRequirements
+                {
+                    Limits = new Resources { NanoCpus = 1_000_000_000 },
+                    SwapBytes = -1,
+                    MemorySwappiness = 0,
+                },
+                Networks =
+                {
+                    new NetworkAttachmentConfig { Target = "net1", Addresses = { "10.0.1.9" } },
+                },
+                ResourceReferences =
+                {
+                    new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret },
+                },
+            },
+            Replicated = new ReplicatedService { Replicas = 2 },
+            Update = new UpdateConfig { Parallelism = 1, Monitor = new Duration() },
+        };
 }

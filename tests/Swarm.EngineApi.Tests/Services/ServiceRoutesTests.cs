@@ -46,13 +46,18 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
     {
         await CreateAsync("waits");
         await UpdateAsync("waits", CreateSpec("waits", "nginx:2"));
-        await EngineCluster.WaitAsync(App, state => state.GetByName<Service>("waits") is { UpdateStatus: not null } service
-            && state.TasksByService(service.Id).Any(static t => t.Status.Err.Length > 0 && t.Spec.Container.Image == "nginx:2"));
+        await EngineCluster.WaitAsync(App, state =>
+            state.GetByName<Service>("waits") is { UpdateStatus: not null } service
+            && state.TasksByService(service.Id).Any(static t => t.Status.Err.Length > 0 && t.Spec.Container.Image == "nginx:2")
+        );
 
         JsonElement status = (await App.GetAsync("/services/waits")).Json.GetProperty("UpdateStatus");
 
         Assert.StartsWith(
-            "update in progress: waits.1: no suitable node", status.GetProperty("Message").GetString(), StringComparison.Ordinal);
+            "update in progress: waits.1: no suitable node",
+            status.GetProperty("Message").GetString(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -61,16 +66,19 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
         await CreateAsync("listed-one");
         await App.PostAsync(
             "/services/create",
-            """{"Name":"listed-two","Labels":{"tier":"x"},"Mode":{"Global":{}},"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""");
+            """{"Name":"listed-two","Labels":{"tier":"x"},"Mode":{"Global":{}},"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}"""
+        );
 
-        foreach ((string filters, string names) in ((string, string)[])
-        [
-            ("""{"name":["listed"]}""", "listed-one listed-two"),
-            ("""{"name":["isted"]}""", ""),
-            ("""{"label":["tier=x"]}""", "listed-two"),
-            ("""{"name":["listed"],"mode":["replicated"]}""", "listed-one"),
-            ("""{"name":["listed"],"runtime":["process"]}""", ""),
-        ])
+        foreach (
+            (string filters, string names) in ((string, string)[])
+                [
+                    ("""{"name":["listed"]}""", "listed-one listed-two"),
+                    ("""{"name":["isted"]}""", ""),
+                    ("""{"label":["tier=x"]}""", "listed-two"),
+                    ("""{"name":["listed"],"mode":["replicated"]}""", "listed-one"),
+                    ("""{"name":["listed"],"runtime":["process"]}""", ""),
+                ]
+        )
         {
             EngineResponse response = await App.GetAsync("/services" + EngineCluster.Filters(filters));
             Assert.Equal(names, string.Join(' ', response.Json.EnumerateArray().Select(GetName).Order(StringComparer.Ordinal)));
@@ -113,35 +121,77 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
     [Theory]
     [InlineData("GET", "/services/nosuch", null, 404, "service nosuch not found")]
     [InlineData("DELETE", "/services/nosuch", null, 404, "service nosuch not found")]
-    [InlineData("GET", "/services/x?insertDefaults=maybe", null, 400,
-        "invalid value for insertDefaults: maybe: strconv.ParseBool: parsing \"maybe\": invalid syntax")]
+    [InlineData(
+        "GET",
+        "/services/x?insertDefaults=maybe",
+        null,
+        400,
+        "invalid value for insertDefaults: maybe: strconv.ParseBool: parsing \"maybe\": invalid syntax"
+    )]
     [InlineData("GET", "/services?filters=notjson", null, 400, "invalid filter")]
-    [InlineData("POST", "/services/nosuch/update", "{}", 400, "invalid service version '': strconv.ParseUint: parsing \"\": invalid syntax")]
+    [InlineData(
+        "POST",
+        "/services/nosuch/update",
+        "{}",
+        400,
+        "invalid service version '': strconv.ParseUint: parsing \"\": invalid syntax"
+    )]
     [InlineData("POST", "/services/nosuch/update?version=1", """{"Name":"raw"}""", 400, "mismatched Runtime and *Spec fields")]
-    [InlineData("POST", "/services/nosuch/update?version=1", """{"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""", 404,
-        "service nosuch not found")]
-    [InlineData("POST", "/services/create", """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"BAD REF"}}}""", 400,
-        "rpc error: code = InvalidArgument desc = ContainerSpec: \"BAD REF\" is not a valid repository/tag")]
-    [InlineData("POST", "/services/create", """{"Name":"bad name","TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""", 400,
-        "rpc error: code = InvalidArgument desc = name must be valid as a DNS name component")]
-    [InlineData("POST", "/services/create",
-        """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"Constraints":["bogus"]}}}""", 500,
-        "rpc error: code = Unknown desc = constraint expected one operator from ==, !=")]
-    [InlineData("POST", "/services/create",
-        """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Networks":[{"Target":"nosuchnet"}]}}""", 404,
-        "network nosuchnet not found")]
-    [InlineData("POST", "/services/create",
+    [InlineData(
+        "POST",
+        "/services/nosuch/update?version=1",
+        """{"TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""",
+        404,
+        "service nosuch not found"
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
+        """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"BAD REF"}}}""",
+        400,
+        "rpc error: code = InvalidArgument desc = ContainerSpec: \"BAD REF\" is not a valid repository/tag"
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
+        """{"Name":"bad name","TaskTemplate":{"ContainerSpec":{"Image":"a"}}}""",
+        400,
+        "rpc error: code = InvalidArgument desc = name must be valid as a DNS name component"
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
+        """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"Constraints":["bogus"]}}}""",
+        500,
+        "rpc error: code = Unknown desc = constraint expected one operator from ==, !="
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
+        """{"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Networks":[{"Target":"nosuchnet"}]}}""",
+        404,
+        "network nosuchnet not found"
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
         """
-        {"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"}},"EndpointSpec":{"Mode":"dnsrr","Ports":[
-        {"Protocol":"tcp","TargetPort":80,"PublishedPort":8096,"PublishMode":"ingress"}]}}
-        """, 400,
-        "rpc error: code = InvalidArgument desc = EndpointSpec: port published with ingress mode can't be used with dnsrr mode")]
-    [InlineData("POST", "/services/create",
+            {"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"}},"EndpointSpec":{"Mode":"dnsrr","Ports":[
+            {"Protocol":"tcp","TargetPort":80,"PublishedPort":8096,"PublishMode":"ingress"}]}}
+            """,
+        400,
+        "rpc error: code = InvalidArgument desc = EndpointSpec: port published with ingress mode can't be used with dnsrr mode"
+    )]
+    [InlineData(
+        "POST",
+        "/services/create",
         """
-        {"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"}},"EndpointSpec":{"Ports":[
-        {"Protocol":"tcp","TargetPort":80,"PublishedPort":8097},{"Protocol":"tcp","TargetPort":81,"PublishedPort":8097}]}}
-        """, 400,
-        "rpc error: code = InvalidArgument desc = EndpointSpec: duplicate published ports provided")]
+            {"Name":"x","TaskTemplate":{"ContainerSpec":{"Image":"a"}},"EndpointSpec":{"Ports":[
+            {"Protocol":"tcp","TargetPort":80,"PublishedPort":8097},{"Protocol":"tcp","TargetPort":81,"PublishedPort":8097}]}}
+            """,
+        400,
+        "rpc error: code = InvalidArgument desc = EndpointSpec: duplicate published ports provided"
+    )]
     public async Task Request_Invalid_HasDockersError(string method, string path, string? body, int status, string text)
     {
         EngineResponse response = await App.SendAsync(new HttpMethod(method), path, body);
@@ -155,17 +205,36 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
         const string Ports = ""","EndpointSpec":{"Ports":[{"Protocol":"tcp","TargetPort":80,"PublishedPort":8095}]}}""";
         string id = (await App.PostAsync("/services/create", CreateSpec("p1", "a")[..^1] + Ports)).Json.GetProperty("ID").GetString()!;
 
-        foreach ((EngineResponse response, int status, string text) in ((EngineResponse, int, string)[])
-        [
-            (await CreateAsync("p1"), 409, "AlreadyExists desc = name conflicts with an existing object: service p1 already exists"),
-            (await App.PostAsync("/services/create", CreateSpec("p2", "a")[..^1] + Ports), 400,
-                $"InvalidArgument desc = port '8095' is already in use by service 'p1' ({id}) as an ingress port"),
-            (await App.PostAsync("/services/p1/update?version=3", CreateSpec("p1", "a")), 500, "Unknown desc = update out of sequence"),
-            (await App.PostAsync("/services/p1/update?version=999999", CreateSpec("p3", "a")), 501,
-                "Unimplemented desc = renaming services is not supported"),
-            (await UpdateAsync("p1", CreateSpec("p1", "a"), "&rollback=previous"), 400,
-                $"FailedPrecondition desc = service {id} does not have a previous spec"),
-        ])
+        foreach (
+            (EngineResponse response, int status, string text) in ((EngineResponse, int, string)[])
+                [
+                    (
+                        await CreateAsync("p1"),
+                        409,
+                        "AlreadyExists desc = name conflicts with an existing object: service p1 already exists"
+                    ),
+                    (
+                        await App.PostAsync("/services/create", CreateSpec("p2", "a")[..^1] + Ports),
+                        400,
+                        $"InvalidArgument desc = port '8095' is already in use by service 'p1' ({id}) as an ingress port"
+                    ),
+                    (
+                        await App.PostAsync("/services/p1/update?version=3", CreateSpec("p1", "a")),
+                        500,
+                        "Unknown desc = update out of sequence"
+                    ),
+                    (
+                        await App.PostAsync("/services/p1/update?version=999999", CreateSpec("p3", "a")),
+                        501,
+                        "Unimplemented desc = renaming services is not supported"
+                    ),
+                    (
+                        await UpdateAsync("p1", CreateSpec("p1", "a"), "&rollback=previous"),
+                        400,
+                        $"FailedPrecondition desc = service {id} does not have a previous spec"
+                    ),
+                ]
+        )
         {
             Assert.Equal((status, $"rpc error: code = {text}"), (response.Status, response.Error));
         }
@@ -177,9 +246,13 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
         await CreateAsync("options");
 
         Assert.Equal(
-            "unrecognized rollback option next", (await UpdateAsync("options", CreateSpec("options", "a"), "&rollback=next")).Error);
+            "unrecognized rollback option next",
+            (await UpdateAsync("options", CreateSpec("options", "a"), "&rollback=next")).Error
+        );
         Assert.Equal(
-            "unsupported registryAuthFrom value", (await UpdateAsync("options", CreateSpec("options", "a"), "&registryAuthFrom=x")).Error);
+            "unsupported registryAuthFrom value",
+            (await UpdateAsync("options", CreateSpec("options", "a"), "&registryAuthFrom=x")).Error
+        );
     }
 
     [Fact]
@@ -189,7 +262,9 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
             {"Name":"nowhere","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"Constraints":["node.labels.disk==fast"]}},"Mode":{"Global":{}}}
             """;
 
-        foreach (EngineResponse response in (EngineResponse[])[await App.PostAsync("/services/create", Spec), await UpdateAsync("nowhere", Spec)])
+        foreach (
+            EngineResponse response in (EngineResponse[])[await App.PostAsync("/services/create", Spec), await UpdateAsync("nowhere", Spec)]
+        )
         {
             string? warning = Assert.Single(response.Json.GetProperty("Warnings").EnumerateArray()).GetString();
             Assert.StartsWith("service nowhere waits, because no node can run it. ", warning, StringComparison.Ordinal);
@@ -212,9 +287,10 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
     private Task<EngineResponse> CreateAsync(string name) => App.PostAsync("/services/create", CreateSpec(name, "nginx:1"));
 
     // The managers also write the service, for example the state of an update.
-    private Task<EngineResponse> UpdateAsync(string name, string spec, string query = "") => EngineKit.UpdateAsync(async () =>
-    {
-        ulong version = (await App.GetAsync($"/services/{name}")).Json.GetProperty("Version").GetProperty("Index").GetUInt64();
-        return await App.PostAsync(FormattableString.Invariant($"/services/{name}/update?version={version}{query}"), spec);
-    });
+    private Task<EngineResponse> UpdateAsync(string name, string spec, string query = "") =>
+        EngineKit.UpdateAsync(async () =>
+        {
+            ulong version = (await App.GetAsync($"/services/{name}")).Json.GetProperty("Version").GetProperty("Index").GetUInt64();
+            return await App.PostAsync(FormattableString.Invariant($"/services/{name}/update?version={version}{query}"), spec);
+        });
 }

@@ -36,7 +36,8 @@ public sealed class SharedStackTests
 
         Assert.Equal(
             ["The service st_web has not changed", "The service st_agent has not changed"],
-            changes.Where(static c => c.Kind == ObjectKind.Service).Select(static c => c.ToString()));
+            changes.Where(static c => c.Kind == ObjectKind.Service).Select(static c => c.ToString())
+        );
     }
 
     // The route of the service finds the ids of the networks.

@@ -30,13 +30,14 @@ public sealed class LosslessSpecTests
     public void Spec_OfOtherWorkReadAndSentBack_IsEqual() => RandomMessages.OtherWork.Sample(AssertIsEqual);
 
     [Fact]
-    public void Spec_ReadAndSentBackForANewService_LooksEqual() => RandomMessages.Containers.Sample(static stored =>
-    {
-        ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
+    public void Spec_ReadAndSentBackForANewService_LooksEqual() =>
+        RandomMessages.Containers.Sample(static stored =>
+        {
+            ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
 
-        Assert.Equal(Write(stored), Write(copy));
-        Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
-    });
+            Assert.Equal(Write(stored), Write(copy));
+            Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
+        });
 
     [Fact]
     public void Spec_EachPropertyOfTheMessages_HasAStoredValue()

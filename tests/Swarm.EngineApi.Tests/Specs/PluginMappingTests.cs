@@ -25,20 +25,28 @@ public sealed class PluginMappingTests
         Assert.Equal("plugin", spec.TaskTemplate.Runtime);
         Assert.Equal(
             """{"name":"p","remote":"r","env":["A=1"]}""" + "\n",
-            Encoding.UTF8.GetString(EngineJson.Write(spec.TaskTemplate.PluginSpec).Span));
+            Encoding.UTF8.GetString(EngineJson.Write(spec.TaskTemplate.PluginSpec).Span)
+        );
         Assert.Equal(stored, ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest, stored));
         spec.TaskTemplate.PluginSpec!.Env = null;
         Assert.Equal(Payload[..6], ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest, stored).Task.Generic.Payload.Value.ToByteArray());
     }
 
     [Fact]
-    public void ToDocker_DamagedPayload_IsAnEmptyPlugin() => Assert.Equal(
-        new DockerPluginSpec(), ServiceSpecMapping.ToDocker(CreateService([0x0a, 9])).TaskTemplate.PluginSpec);
+    public void ToDocker_DamagedPayload_IsAnEmptyPlugin() =>
+        Assert.Equal(new DockerPluginSpec(), ServiceSpecMapping.ToDocker(CreateService([0x0a, 9])).TaskTemplate.PluginSpec);
 
     [Fact]
     public void ToSpec_NewPlugin_IsRejectedAsInDocker()
     {
-        var spec = new DockerServiceSpec { TaskTemplate = new() { Runtime = "plugin", PluginSpec = new() { Name = "p" } } };
+        var spec = new DockerServiceSpec
+        {
+            TaskTemplate = new()
+            {
+                Runtime = "plugin",
+                PluginSpec = new() { Name = "p" },
+            },
+        };
         EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(spec, ApiVersion.Newest));
         Assert.Equal((500, "runtime type \"plugin\" only supported in experimental"), (error.Status, error.Message));
 
@@ -47,17 +55,18 @@ public sealed class PluginMappingTests
         Assert.Equal((400, "plugins must not use replicated mode"), (error.Status, error.Message));
     }
 
-    private static ServiceSpec CreateService(byte[] payload) => new()
-    {
-        Annotations = new Annotations { Name = "plugin" },
-        Task = new TaskSpec
+    private static ServiceSpec CreateService(byte[] payload) =>
+        new()
         {
-            Generic = new GenericRuntimeSpec
+            Annotations = new Annotations { Name = "plugin" },
+            Task = new TaskSpec
             {
-                Kind = "plugin",
-                Payload = new Any { TypeUrl = "types.docker.com/RuntimePlugin", Value = ByteString.CopyFrom(payload) },
+                Generic = new GenericRuntimeSpec
+                {
+                    Kind = "plugin",
+                    Payload = new Any { TypeUrl = "types.docker.com/RuntimePlugin", Value = ByteString.CopyFrom(payload) },
+                },
             },
-        },
-        Global = new GlobalService(),
-    };
+            Global = new GlobalService(),
+        };
 }

@@ -8,8 +8,7 @@ namespace Swarm.EngineApi.Tests.Services;
 
 public sealed class VersionLimitsTests
 {
-    private const string Spec =
-        """
+    private const string Spec = """
         {"TaskTemplate":{
           "ContainerSpec":{
             "Privileges":{
@@ -43,7 +42,8 @@ public sealed class VersionLimitsTests
             string json = Encoding.UTF8.GetString(EngineJson.Write(spec).Span);
             Assert.Equal(
                 Versions.Where(v => v.Minor <= minor).SelectMany(static v => v.Fields),
-                Versions.SelectMany(static v => v.Fields).Where(field => json.Contains($"\"{field}", StringComparison.Ordinal)));
+                Versions.SelectMany(static v => v.Fields).Where(field => json.Contains($"\"{field}", StringComparison.Ordinal))
+            );
         }
     }
 }

@@ -112,7 +112,8 @@ public sealed class ContainerPlacementTests
         Assert.Contains(
             "meets all conditions: constraint storage==ssd (node-1); constraint node==node-2 (node-2)",
             Reject(state, "{}", ssd, second),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -12,14 +12,17 @@ public sealed class CreateBodyTests
     public void Conditions_InVariables_MoveToLabels()
     {
         CreateBody body = Read(
-            """{"Image":"nginx","Env":["A=1","constraint:storage==ssd","affinity:container!=~web*","B=constraint:x"]}""");
+            """{"Image":"nginx","Env":["A=1","constraint:storage==ssd","affinity:container!=~web*","B=constraint:x"]}"""
+        );
 
         Assert.Equal(["storage==ssd"], body.Constraints.Select(static c => c.Text));
         Assert.Equal(["container!=~web*"], body.Affinities.Select(static a => a.Text));
         Assert.Equal(
             """{"Image":"nginx","Env":["A=1","B=constraint:x"],"Labels":{"com.docker.swarm.constraints":"[\"storage==ssd\"]","""
-                + "\"" + """com.docker.swarm.affinities":"[\"container!=~web*\"]"}}""",
-            JsonFields.WriteText(body.Json));
+                + "\""
+                + """com.docker.swarm.affinities":"[\"container!=~web*\"]"}}""",
+            JsonFields.WriteText(body.Json)
+        );
     }
 
     [Fact]
@@ -58,20 +61,21 @@ public sealed class CreateBodyTests
               "Binds":["files:/files:ro","/etc:/etc"],
               "Mounts":[{"Type":"volume","Source":"logs","Target":"/logs"},{"Type":"bind","Source":"/srv","Target":"/srv"}]},
              "NetworkingConfig":{"EndpointsConfig":{"shop":{"Aliases":["x"],"Links":["db:database"]},"bridge":{}}}}
-            """);
+            """
+        );
 
         Assert.Equal(
-            [
-                "Container cache", "Container data", "Container db", "Container web", "Network shop", "Volume files", "Volume logs",
-            ],
-            body.GetReferences().Select(static r => $"{r.Kind} {r.Name.Split('/')[^1]}").Order(StringComparer.Ordinal));
+            ["Container cache", "Container data", "Container db", "Container web", "Network shop", "Volume files", "Volume logs"],
+            body.GetReferences().Select(static r => $"{r.Kind} {r.Name.Split('/')[^1]}").Order(StringComparer.Ordinal)
+        );
 
         body.ChangeReferences(static (kind, name) => $"{kind}-{name.Split('/')[^1]}");
 
         JsonNode host = body.Json["HostConfig"]!;
         Assert.Equal(
             ("Network-shop", "container:Container-web", "private"),
-            (host.GetText("NetworkMode"), host.GetText("PidMode"), host.GetText("IpcMode")));
+            (host.GetText("NetworkMode"), host.GetText("PidMode"), host.GetText("IpcMode"))
+        );
         Assert.Equal(["Container-data:ro"], Texts(host["VolumesFrom"]));
         Assert.Equal(["Container-db:db", "Container-cache:c"], Texts(host["Links"]));
         Assert.Equal(["Volume-files:/files:ro", "/etc:/etc"], Texts(host["Binds"]));

@@ -108,27 +108,42 @@ public sealed class EngineMachineTests
     }
 
     [Fact]
-    public void AnyHistory_AlwaysLeadsToAnAttempt_WithinTheLongestDelay() => Gen.Int[0, 5].Array[0, 40].Sample(inputs =>
-    {
-        var machine = new EngineMachine(CheckInterval, RetryDelay);
-        DateTimeOffset now = DateTimeOffset.UnixEpoch;
-        foreach (int input in inputs)
-        {
-            switch (input)
+    public void AnyHistory_AlwaysLeadsToAnAttempt_WithinTheLongestDelay() =>
+        Gen.Int[0, 5]
+            .Array[0, 40]
+            .Sample(inputs =>
             {
-                case 0: machine.Connected(now); break;
-                case 1: machine.Responded(now); break;
-                case 2: machine.Failed(now, "lost"); break;
-                case 3: machine.Rejected(now, "rejected"); break;
-                case 4: machine.Suspect(now); break;
-                default: now += TimeSpan.FromSeconds(1); break;
-            }
-        }
+                var machine = new EngineMachine(CheckInterval, RetryDelay);
+                DateTimeOffset now = DateTimeOffset.UnixEpoch;
+                foreach (int input in inputs)
+                {
+                    switch (input)
+                    {
+                        case 0:
+                            machine.Connected(now);
+                            break;
+                        case 1:
+                            machine.Responded(now);
+                            break;
+                        case 2:
+                            machine.Failed(now, "lost");
+                            break;
+                        case 3:
+                            machine.Rejected(now, "rejected");
+                            break;
+                        case 4:
+                            machine.Suspect(now);
+                            break;
+                        default:
+                            now += TimeSpan.FromSeconds(1);
+                            break;
+                    }
+                }
 
-        EngineAction next = machine.GetNext(now, out TimeSpan delay);
+                EngineAction next = machine.GetNext(now, out TimeSpan delay);
 
-        Assert.Equal(next == EngineAction.Wait, delay > TimeSpan.Zero);
-        Assert.True(delay <= CheckInterval);
-        Assert.NotEqual(EngineAction.Wait, machine.GetNext(now + delay, out _));
-    });
+                Assert.Equal(next == EngineAction.Wait, delay > TimeSpan.Zero);
+                Assert.True(delay <= CheckInterval);
+                Assert.NotEqual(EngineAction.Wait, machine.GetNext(now + delay, out _));
+            });
 }

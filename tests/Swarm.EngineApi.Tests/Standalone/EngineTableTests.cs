@@ -78,8 +78,11 @@ public sealed class EngineTableTests
     }
 
     [Fact]
-    public void Connect_NoEngine_IsRejected() => Assert.Equal(
-        "the server at this address is not a Docker Engine", _state.Connect("tcp://x:80", Engine("x") with { Id = "" }, [], Now));
+    public void Connect_NoEngine_IsRejected() =>
+        Assert.Equal(
+            "the server at this address is not a Docker Engine",
+            _state.Connect("tcp://x:80", Engine("x") with { Id = "" }, [], Now)
+        );
 
     [Fact]
     public void TryReserveName_InUse_NamesTheOwner()

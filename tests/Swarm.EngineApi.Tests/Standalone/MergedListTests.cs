@@ -24,7 +24,10 @@ public sealed class MergedListTests
                 (Engine("node-1"), Parse("""[{"Names":["/web","/db/alias"],"Created":10},{"Names":["/old"],"Created":5}]""")),
                 (Engine("node-2"), Parse("""[{"Names":["/db"],"Created":7}]""")),
             ],
-            [], limit: 0, OldClient);
+            [],
+            limit: 0,
+            OldClient
+        );
 
         Assert.Equal(["/node-1/web /node-1/db/alias", "/node-2/db", "/node-1/old"], all.Select(Names));
     }
@@ -34,7 +37,10 @@ public sealed class MergedListTests
     {
         JsonArray all = ContainerList.Merge(
             [(Engine("a"), Parse("""[{"Names":["/1"],"Created":1}]""")), (Engine("b"), Parse("""[{"Names":["/2"],"Created":2}]"""))],
-            [], limit: 1, OldClient);
+            [],
+            limit: 1,
+            OldClient
+        );
 
         Assert.Equal("/b/2", Names(Assert.Single(all)));
     }
@@ -45,8 +51,11 @@ public sealed class MergedListTests
     [InlineData("Docker-Client/30.0.0 (linux)", "/node-1/web /web")]
     [InlineData("Docker-Client/unknown-version (linux)", "/node-1/web")]
     [InlineData("docker-py/7.1.0", "/node-1/web")]
-    public void Containers_ForClientsThatHideNamesWithSlashes_AlsoHaveTheShortName(string client, string names) => Assert.Equal(
-        names, Names(Assert.Single(ContainerList.Merge([(Engine("node-1"), Parse("""[{"Names":["/web"]}]"""))], [], 0, client))));
+    public void Containers_ForClientsThatHideNamesWithSlashes_AlsoHaveTheShortName(string client, string names) =>
+        Assert.Equal(
+            names,
+            Names(Assert.Single(ContainerList.Merge([(Engine("node-1"), Parse("""[{"Names":["/web"]}]"""))], [], 0, client)))
+        );
 
     [Fact]
     public void Containers_OfAGoneEngine_AreShownAsSuch()
@@ -58,7 +67,8 @@ public sealed class MergedListTests
 
         Assert.Equal(
             ("/node-1/web", "Host Down", "sleep 100", "busybox"),
-            (Names(shown), shown.GetText("Status"), shown.GetText("Command"), shown.GetText("Image")));
+            (Names(shown), shown.GetText("Status"), shown.GetText("Command"), shown.GetText("Image"))
+        );
         Assert.Equal(1769862600, shown.GetNumber("Created"));
         Assert.Equal("b", shown.GetLabels()["a"]);
     }
@@ -86,7 +96,8 @@ public sealed class MergedListTests
             """
             [{"Names":["/web"],"Ports":[
               {"IP":"0.0.0.0","PublicPort":80},{"IP":"::","PublicPort":80},{"IP":"127.0.0.1","PublicPort":81},{"PrivatePort":9}]}]
-            """);
+            """
+        );
         JsonNode container = Parse("""{"NetworkSettings":{"Ports":{"80/tcp":[{"HostIp":"::","HostPort":"80"}],"9/tcp":null}}}""");
 
         JsonNode? merged = Assert.Single(ContainerList.Merge([(engine, list)], [], 0, OldClient));
@@ -95,14 +106,14 @@ public sealed class MergedListTests
         Assert.Equal(["10.0.0.1", "127.0.0.1", ""], merged.GetItems("Ports").Select(static p => p.GetText("IP")));
         Assert.Equal(
             """{"NetworkSettings":{"Ports":{"80/tcp":[{"HostIp":"10.0.0.1","HostPort":"80"}],"9/tcp":null}}}""",
-            JsonFields.WriteText(container));
+            JsonFields.WriteText(container)
+        );
     }
 
     [Fact]
     public void Images_OnSeveralEngines_AreListedOnceWithAllNames()
     {
-        JsonArray all = ImageList.Merge(
-        [
+        JsonArray all = ImageList.Merge([
             Parse("""[{"Id":"1","RepoTags":["a:1"],"Created":1,"Containers":-1},{"Id":"2","RepoTags":null,"Created":2}]"""),
             Parse("""[{"Id":"1","RepoTags":["a:1","b:1"],"Created":1,"Containers":2}]"""),
         ]);
@@ -115,8 +126,7 @@ public sealed class MergedListTests
     public void Networks_WithTheSameName_StartWithTheEngine_AndSharedOnesAreListedOnce()
     {
         const string Shared = """{"Name":"mesh","Scope":"global"}""";
-        JsonArray all = ObjectList.Merge(
-        [
+        JsonArray all = ObjectList.Merge([
             (Engine("node-1"), Parse($$"""[{"Name":"bridge","Scope":"local"},{"Name":"shop","Scope":"local"},{{Shared}}]""").AsItems()),
             (Engine("node-2"), Parse($$"""[{"Name":"bridge","Scope":"local"},{{Shared}}]""").AsItems()),
         ]);
@@ -127,24 +137,33 @@ public sealed class MergedListTests
     [Fact]
     public void Usage_OfSeveralEngines_IsAdded()
     {
-        JsonObject all = ClusterUsage.Merge(
-        [
-            (Engine("node-1"), Parse("""{"Size":5,"Images":[{"Id":"1"}],"Containers":[{"Names":["/web"]}],"Usage":{"Size":5},"Cache":null}""")),
+        JsonObject all = ClusterUsage.Merge([
+            (
+                Engine("node-1"),
+                Parse("""{"Size":5,"Images":[{"Id":"1"}],"Containers":[{"Names":["/web"]}],"Usage":{"Size":5},"Cache":null}""")
+            ),
             (Engine("node-2"), Parse("""{"Size":7,"Images":null,"Containers":[{"Names":["/db"]}],"Usage":{"Size":7},"Cache":null}""")),
         ]);
 
         Assert.Equal(
             """{"Size":12,"Images":[{"Id":"1"}],"Containers":[{"Names":["/node-1/web"]},{"Names":["/node-2/db"]}],"""
-                + "\"" + """Usage":{"Size":12},"Cache":null}""",
-            JsonFields.WriteText(all));
+                + "\""
+                + """Usage":{"Size":12},"Cache":null}""",
+            JsonFields.WriteText(all)
+        );
     }
 
     [Fact]
     public void Info_AddsResources_AndListsEachEngine()
     {
         EngineStatus ready = new(
-            "tcp://node-1:2375", EngineState.Ready, "", Engine("node-1", "storage=ssd"),
-            ["running", "exited", "paused"], (1_500_000_000, 1L << 29));
+            "tcp://node-1:2375",
+            EngineState.Ready,
+            "",
+            Engine("node-1", "storage=ssd"),
+            ["running", "exited", "paused"],
+            (1_500_000_000, 1L << 29)
+        );
         EngineStatus gone = new("tcp://node-2:2375", EngineState.Gone, "no program listens", Engine("node-2"), ["running"], (0, 0));
         EngineStatus pending = new("tcp://node-3:2375", EngineState.Pending, "", null, [], (0, 0));
 
@@ -152,21 +171,33 @@ public sealed class MergedListTests
 
         Assert.Equal(
             ("here", 8L, 8L << 30, 2L),
-            (info.GetText("Name"), info.GetNumber("NCPU"), info.GetNumber("MemTotal"), info.GetNumber("Images")));
+            (info.GetText("Name"), info.GetNumber("NCPU"), info.GetNumber("MemTotal"), info.GetNumber("Images"))
+        );
         Assert.Equal("inactive", info["Swarm"].GetText("LocalNodeState"));
         Assert.Equal(
             (4, 2, 1, 1),
-            (Number("Containers"), Number("ContainersRunning"), Number("ContainersPaused"), Number("ContainersStopped")));
+            (Number("Containers"), Number("ContainersRunning"), Number("ContainersPaused"), Number("ContainersStopped"))
+        );
         string[] lines = [.. info.GetItems("SystemStatus").Select(static l => $"{l![0].AsText()}: {l[1].AsText()}")];
         Assert.Equal(
             [
-                "Strategy: binpack", "Nodes: 3", " node-1: tcp://node-1:2375", "  └ ID: id-of-node-1", "  └ Status: Healthy",
-                "  └ Containers: 3 (1 Running, 1 Paused, 1 Stopped)", "  └ Reserved CPUs: 1.5 / 4", "  └ Reserved Memory: 512 MiB / 4 GiB",
+                "Strategy: binpack",
+                "Nodes: 3",
+                " node-1: tcp://node-1:2375",
+                "  └ ID: id-of-node-1",
+                "  └ Status: Healthy",
+                "  └ Containers: 3 (1 Running, 1 Paused, 1 Stopped)",
+                "  └ Reserved CPUs: 1.5 / 4",
+                "  └ Reserved Memory: 512 MiB / 4 GiB",
                 "  └ Labels: kernelversion=6.1.0, operatingsystem=Debian GNU/Linux 13 (trixie), ostype=linux, storage=ssd, storagedriver=overlay2",
                 "  └ ServerVersion: 28.5.2",
             ],
-            lines.Take(10));
-        Assert.Equal([" node-2: tcp://node-2:2375", "  └ ID: id-of-node-2", "  └ Status: Unhealthy", "  └ Error: no program listens"], lines.Skip(10).Take(4));
+            lines.Take(10)
+        );
+        Assert.Equal(
+            [" node-2: tcp://node-2:2375", "  └ ID: id-of-node-2", "  └ Status: Unhealthy", "  └ Error: no program listens"],
+            lines.Skip(10).Take(4)
+        );
         Assert.Equal([" (unknown): tcp://node-3:2375", "  └ ID: ", "  └ Status: Pending"], lines.TakeLast(3));
 
         int Number(string field) => info[field]!.GetValue<int>();

@@ -12,22 +12,23 @@ internal static class Samples
     public static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(50);
 
     /// <summary>Creates the response to <c>GET /info</c> of an engine with 4 processors and 4 GiB of memory.</summary>
-    public static JsonObject Info(string name, params string[] labels) => new()
-    {
-        ["ID"] = $"id-of-{name}",
-        ["Name"] = name,
-        ["ServerVersion"] = "28.5.2",
-        ["Driver"] = "overlay2",
-        ["KernelVersion"] = "6.1.0",
-        ["OperatingSystem"] = "Debian GNU/Linux 13 (trixie)",
-        ["OSType"] = "linux",
-        ["Architecture"] = "x86_64",
-        ["NCPU"] = 4,
-        ["MemTotal"] = 4L << 30,
-        ["Images"] = 1,
-        ["Labels"] = new JsonArray([.. labels.Select(static l => (JsonNode?)l)]),
-        ["Plugins"] = JsonNode.Parse("""{"Volume":["local"],"Network":["bridge","host","null"],"Log":["json-file","local"]}"""),
-    };
+    public static JsonObject Info(string name, params string[] labels) =>
+        new()
+        {
+            ["ID"] = $"id-of-{name}",
+            ["Name"] = name,
+            ["ServerVersion"] = "28.5.2",
+            ["Driver"] = "overlay2",
+            ["KernelVersion"] = "6.1.0",
+            ["OperatingSystem"] = "Debian GNU/Linux 13 (trixie)",
+            ["OSType"] = "linux",
+            ["Architecture"] = "x86_64",
+            ["NCPU"] = 4,
+            ["MemTotal"] = 4L << 30,
+            ["Images"] = 1,
+            ["Labels"] = new JsonArray([.. labels.Select(static l => (JsonNode?)l)]),
+            ["Plugins"] = JsonNode.Parse("""{"Volume":["local"],"Network":["bridge","host","null"],"Log":["json-file","local"]}"""),
+        };
 
     public static EngineDetails Engine(string name, params string[] labels) => EngineDetails.Read(Info(name, labels), ipAddress: "");
 
@@ -37,22 +38,22 @@ internal static class Samples
     /// <param name="state">The state.</param>
     /// <param name="host">The JSON text of the part HostConfig.</param>
     /// <param name="labels">The JSON text of the labels.</param>
-    public static JsonObject Inspect(string id, string name, string state = "running", string host = "{}", string labels = "{}") => new()
-    {
-        ["Id"] = id.PadRight(64, '0'),
-        ["Created"] = "2026-01-31T12:30:00.123456789Z",
-        ["Path"] = "sleep",
-        ["Args"] = new JsonArray(["100"]),
-        ["State"] = new JsonObject { ["Status"] = state },
-        ["Image"] = "sha256:1234",
-        ["Name"] = $"/{name}",
-        ["HostConfig"] = JsonNode.Parse(host),
-        ["Config"] = new JsonObject { ["Image"] = "busybox", ["Labels"] = JsonNode.Parse(labels) },
-        ["NetworkSettings"] = new JsonObject { ["Ports"] = new JsonObject() },
-    };
+    public static JsonObject Inspect(string id, string name, string state = "running", string host = "{}", string labels = "{}") =>
+        new()
+        {
+            ["Id"] = id.PadRight(64, '0'),
+            ["Created"] = "2026-01-31T12:30:00.123456789Z",
+            ["Path"] = "sleep",
+            ["Args"] = new JsonArray(["100"]),
+            ["State"] = new JsonObject { ["Status"] = state },
+            ["Image"] = "sha256:1234",
+            ["Name"] = $"/{name}",
+            ["HostConfig"] = JsonNode.Parse(host),
+            ["Config"] = new JsonObject { ["Image"] = "busybox", ["Labels"] = JsonNode.Parse(labels) },
+            ["NetworkSettings"] = new JsonObject { ["Ports"] = new JsonObject() },
+        };
 
-    public static ContainerRecord Container(
-        string id, string name, string state = "running", string host = "{}", string labels = "{}") =>
+    public static ContainerRecord Container(string id, string name, string state = "running", string host = "{}", string labels = "{}") =>
         ContainerRecord.Read(Inspect(id, name, state, host, labels));
 
     /// <summary>Creates a cluster with engines that are ready.</summary>

@@ -51,7 +51,8 @@ public sealed class StandaloneContainerTests
         Assert.StartsWith(
             $"Conflict. The container name \"/web\" is already in use by container \"{id}\"",
             JsonNode.Parse(text).GetText("message"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
 
         Assert.Equal(204, (await app.SendAsync(HttpMethod.Delete, "/containers/web?force=1")).Status);
         Assert.Equal(204, (await app.PostAsync("/containers/db/rename?name=web")).Status);
@@ -108,7 +109,10 @@ public sealed class StandaloneContainerTests
         JsonNode config = (await app.GetJsonAsync("/containers/db0/json"))["Config"]!;
         Assert.Equal("""["A=1"]""", config["Env"]!.ToJsonString());
         Assert.Equal("""["storage==ssd"]""", config["Labels"].GetText("com.docker.swarm.constraints"));
-        (int status, string error) = await app.PostAsync("/containers/create", """{"Image":"busybox","Env":["constraint:storage==tape"]}""");
+        (int status, string error) = await app.PostAsync(
+            "/containers/create",
+            """{"Image":"busybox","Env":["constraint:storage==tape"]}"""
+        );
         Assert.Equal(503, status);
         Assert.Contains("none meets the condition", error, StringComparison.Ordinal);
     }
@@ -135,7 +139,8 @@ public sealed class StandaloneContainerTests
         const string Body = """{"Image":"busybox","Env":["A=1"]}""";
         await using StandaloneApp app = await StandaloneApp.StartAsync(
             [new FakeEngine("node-1"), new FakeEngine("node-2", "seats=s1 s2")],
-            static options => options.Placement = new PlacementOptions().WithPlugins([new Seats()]));
+            static options => options.Placement = new PlacementOptions().WithPlugins([new Seats()])
+        );
 
         await app.CreateAsync("one", Body);
         await app.CreateAsync("two", Body);
@@ -148,8 +153,9 @@ public sealed class StandaloneContainerTests
 
         // An event about the former container can be late.
         Assert.Equal(204, (await app.SendAsync(HttpMethod.Delete, "/containers/one")).Status);
-        await Eventually.TrueAsync(
-            "the seat is free", async () => (await app.PostAsync("/containers/create?name=three", Body)).Status == 201);
+        await Eventually.TrueAsync("the seat is free", async () =>
+            (await app.PostAsync("/containers/create?name=three", Body)).Status == 201
+        );
         Assert.Equal("""["A=1","DOCKER_RESOURCE_SEAT=s1"]""", await GetVariablesAsync("three"));
 
         async Task<string> GetVariablesAsync(string name) =>
@@ -207,7 +213,8 @@ public sealed class StandaloneContainerTests
         Assert.StartsWith(
             $"No Docker Engine responds. {app.Engines[0].Address.OriginalString}: ",
             JsonNode.Parse(error).GetText("message"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal(200, (await app.GetAsync("/_ping")).Status);
         Assert.Equal(200, (await app.GetAsync("/info")).Status);
     }
@@ -226,8 +233,10 @@ public sealed class StandaloneContainerTests
     [Fact]
     public async Task Engine_ThatRejectsTheRequestForEvents_IsShown_AndReturnsByItself()
     {
-        await using StandaloneApp app = await StandaloneApp.StartAsync(
-            [new FakeEngine("node-1"), new FakeEngine("node-2") { Rejects = static path => path == "/events" }]);
+        await using StandaloneApp app = await StandaloneApp.StartAsync([
+            new FakeEngine("node-1"),
+            new FakeEngine("node-2") { Rejects = static path => path == "/events" },
+        ]);
 
         Assert.Equal("node-1", Assert.Single(app.Cluster.GetReady()).Details!.Name);
         Assert.Contains("rejected by the test", (await app.GetAsync("/info")).Body, StringComparison.Ordinal);
@@ -249,8 +258,10 @@ public sealed class StandaloneContainerTests
     [Fact]
     public async Task OldEngine_GetsRequestsWithItsOwnVersion()
     {
-        await using StandaloneApp app = await StandaloneApp.StartAsync(
-            [new FakeEngine("node-1") { ApiVersion = "1.41" }, new FakeEngine("node-2")]);
+        await using StandaloneApp app = await StandaloneApp.StartAsync([
+            new FakeEngine("node-1") { ApiVersion = "1.41" },
+            new FakeEngine("node-2"),
+        ]);
 
         await app.GetJsonAsync("/v1.50/images/json");
 
@@ -285,8 +296,9 @@ public sealed class StandaloneContainerTests
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
             [PlacementClaim.Named("seat", FindSeat(node)!)];
 
-        private static string? FindSeat(NodeInfo node) => (node.GetLabel("seats") ?? "")
-            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
-            .FirstOrDefault(seat => !node.IsClaimed("seat", seat));
+        private static string? FindSeat(NodeInfo node) =>
+            (node.GetLabel("seats") ?? "")
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .FirstOrDefault(seat => !node.IsClaimed("seat", seat));
     }
 }

@@ -37,7 +37,10 @@ public sealed class StandaloneObjectTests
         Assert.Contains("""{"status":"Status: Downloaded newer image","id":"node-1"}""", output, StringComparison.Ordinal);
         Assert.Equal(200, partly);
         Assert.Contains(
-            """{"status":"Failed: pull access denied for not-on-node-2","id":"node-2"}""", oneFailure, StringComparison.Ordinal);
+            """{"status":"Failed: pull access denied for not-on-node-2","id":"node-2"}""",
+            oneFailure,
+            StringComparison.Ordinal
+        );
         Assert.DoesNotContain("errorDetail", oneFailure, StringComparison.Ordinal);
     }
 
@@ -80,7 +83,8 @@ public sealed class StandaloneObjectTests
         Assert.Equal(3, owner.Containers.Count);
         Assert.Equal(
             ["node-1/bridge", "node-2/bridge", "shop"],
-            (await app.GetJsonAsync("/networks")).AsArray().Select(static n => n.GetText("Name")).Order(StringComparer.Ordinal));
+            (await app.GetJsonAsync("/networks")).AsArray().Select(static n => n.GetText("Name")).Order(StringComparer.Ordinal)
+        );
         Assert.Equal(409, (await app.PostAsync("/networks/create", """{"Name":"shop"}""")).Status);
 
         // A container can use both, although the other engine has fewer containers.

@@ -14,8 +14,9 @@ public sealed class StandaloneOptionsTests
     public void Engines_AreValidated(string engines, string? error)
     {
         using ServiceProvider services = new ServiceCollection()
-            .AddStandaloneSwarm(options => Array.ForEach(
-                engines.Split(' ', StringSplitOptions.RemoveEmptyEntries), engine => options.Engines.Add(new Uri(engine))))
+            .AddStandaloneSwarm(options =>
+                Array.ForEach(engines.Split(' ', StringSplitOptions.RemoveEmptyEntries), engine => options.Engines.Add(new Uri(engine)))
+            )
             .BuildServiceProvider();
         var options = services.GetRequiredService<IOptions<StandaloneSwarmOptions>>();
 

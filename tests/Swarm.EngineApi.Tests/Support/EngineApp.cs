@@ -23,8 +23,9 @@ internal sealed class EngineApp : IAsyncDisposable
         builder.Logging.ClearProviders().AddSimpleConsole();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton(node);
-        builder.Services.Configure<DockerEngineApiOptions>(
-            static o => (o.JoinTimeout, o.Engine) = (TestLimits.Hang, new Uri("unix:///nonexistent/docker.sock")));
+        builder.Services.Configure<DockerEngineApiOptions>(static o =>
+            (o.JoinTimeout, o.Engine) = (TestLimits.Hang, new Uri("unix:///nonexistent/docker.sock"))
+        );
         configure?.Invoke(builder.Services);
         builder.Services.AddDockerEngineApi();
         _app = builder.Build();
@@ -67,7 +68,11 @@ internal sealed class EngineApp : IAsyncDisposable
     /// <param name="body">The body. Null if there is none.</param>
     /// <param name="contentType">The content type of the body. Empty if the request has none.</param>
     public async Task<EngineResponse> SendAsync(
-        HttpMethod method, string path, string? body = null, string contentType = "application/json")
+        HttpMethod method,
+        string path,
+        string? body = null,
+        string contentType = "application/json"
+    )
     {
         using var request = new HttpRequestMessage(method, new Uri(Address, path));
         if (body is not null)
@@ -91,7 +96,10 @@ internal sealed class EngineApp : IAsyncDisposable
         }
 
         return new EngineResponse(
-            (int)response.StatusCode, await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), headers);
+            (int)response.StatusCode,
+            await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken),
+            headers
+        );
     }
 
     public async ValueTask DisposeAsync()

@@ -48,8 +48,10 @@ public sealed class EngineCluster : IAsyncLifetime
     }
 
     /// <summary>Waits until a node is ready and has reported its name.</summary>
-    internal static Task WaitForNodeAsync(EngineApp manager, string name) => WaitAsync(
-        manager, state => state.GetByName<Node>(name) is { Status.State: NodeStatus.Types.State.Ready, Description.Hostname.Length: > 0 });
+    internal static Task WaitForNodeAsync(EngineApp manager, string name) =>
+        WaitAsync(manager, state =>
+            state.GetByName<Node>(name) is { Status.State: NodeStatus.Types.State.Ready, Description.Hostname.Length: > 0 }
+        );
 
     public async ValueTask InitializeAsync()
     {

@@ -32,7 +32,8 @@ internal sealed class EngineKit : IAsyncDisposable
         string name = "node1",
         Action<IServiceCollection>? configure = null,
         Action<RouteGroup<ClusterAccess>>? map = null,
-        TimeProvider? time = null) => StartAsync(new EnginePlace(name, ++_places), configure, map, time);
+        TimeProvider? time = null
+    ) => StartAsync(new EnginePlace(name, ++_places), configure, map, time);
 
     /// <summary>Stops a node and its API, and starts them again with the same disk.</summary>
     /// <param name="app">The node.</param>
@@ -75,7 +76,11 @@ internal sealed class EngineKit : IAsyncDisposable
     }
 
     private async Task<EngineApp> StartAsync(
-        EnginePlace place, Action<IServiceCollection>? configure, Action<RouteGroup<ClusterAccess>>? map, TimeProvider? time)
+        EnginePlace place,
+        Action<IServiceCollection>? configure,
+        Action<RouteGroup<ClusterAccess>>? map,
+        TimeProvider? time
+    )
     {
         string name = place.Name;
         var mailboxes = new ThreadPoolMailboxFactory(time);
@@ -86,16 +91,21 @@ internal sealed class EngineKit : IAsyncDisposable
             IsClusterOptional = true,
             StartTimeout = TestLimits.Hang,
         };
-        var node = new SwarmNode(options, new SwarmNodeDependencies
-        {
-            Executors = [new InProcessExecutor(mailboxes).Register(Work, place.WorkAsync)],
-            Identity = place.Identity,
-            Tasks = new InMemoryTaskStateStore(),
-            Transport = new InMemoryNodeTransport(
-                _network.AddHost(name, mailboxes.Create($"{name}/network")), mailboxes.Create($"{name}/services")),
-            Mailboxes = mailboxes,
-            ManagerState = new ManagerStateDirectory($"/{name}", place.Disk),
-        });
+        var node = new SwarmNode(
+            options,
+            new SwarmNodeDependencies
+            {
+                Executors = [new InProcessExecutor(mailboxes).Register(Work, place.WorkAsync)],
+                Identity = place.Identity,
+                Tasks = new InMemoryTaskStateStore(),
+                Transport = new InMemoryNodeTransport(
+                    _network.AddHost(name, mailboxes.Create($"{name}/network")),
+                    mailboxes.Create($"{name}/services")
+                ),
+                Mailboxes = mailboxes,
+                ManagerState = new ManagerStateDirectory($"/{name}", place.Disk),
+            }
+        );
         var app = new EngineApp(place, node, configure, map);
         _apps.Add(app);
         await app.StartAsync();

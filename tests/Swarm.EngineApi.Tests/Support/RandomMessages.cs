@@ -15,28 +15,34 @@ internal static class RandomMessages
     public static Gen<ServiceSpec> Containers { get; } = Create(static (filler, task) => task.Container = filler.Fill(new ContainerSpec()));
 
     /// <summary>Gets specs whose tasks are neither containers nor plugins.</summary>
-    public static Gen<ServiceSpec> OtherWork { get; } = Create(static (filler, task) =>
-    {
-        task.Generic = filler.Fill(new GenericRuntimeSpec());
-        task.Generic.Kind = "process";
-    });
+    public static Gen<ServiceSpec> OtherWork { get; } =
+        Create(
+            static (filler, task) =>
+            {
+                task.Generic = filler.Fill(new GenericRuntimeSpec());
+                task.Generic.Kind = "process";
+            }
+        );
 
     private static Gen<ServiceSpec> Create(Action<Filler, TaskSpec> setWork) =>
-        Gen.Select(Gen.Int, Gen.Double[0, 1]).Select((seed, density) =>
-        {
-            var filler = new Filler(new Random(seed), density);
-            ServiceSpec spec = filler.Fill(new ServiceSpec());
-            spec.Annotations = filler.Fill(new Annotations());
-            spec.Annotations.Name = "web";
-            spec.Task = filler.Fill(new TaskSpec());
-            setWork(filler, spec.Task);
-            if (spec.ModeCase == ServiceSpec.ModeOneofCase.None)
-            {
-                spec.Global = new GlobalService();
-            }
+        Gen.Select(Gen.Int, Gen.Double[0, 1])
+            .Select(
+                (seed, density) =>
+                {
+                    var filler = new Filler(new Random(seed), density);
+                    ServiceSpec spec = filler.Fill(new ServiceSpec());
+                    spec.Annotations = filler.Fill(new Annotations());
+                    spec.Annotations.Name = "web";
+                    spec.Task = filler.Fill(new TaskSpec());
+                    setWork(filler, spec.Task);
+                    if (spec.ModeCase == ServiceSpec.ModeOneofCase.None)
+                    {
+                        spec.Global = new GlobalService();
+                    }
 
-            return spec;
-        });
+                    return spec;
+                }
+            );
 
     private sealed class Filler(Random random, double density)
     {
@@ -86,32 +92,34 @@ internal static class RandomMessages
             }
         }
 
-        private object CreateValue(FieldDescriptor field) => field.FieldType switch
-        {
-            FieldType.String when field.FullName == "docker.swarmkit.v1.Mount.TmpfsOptions.options" => """[["noexec"],["uid","1"]]""",
-            FieldType.String => CreateText(),
-            FieldType.Bytes => ByteString.CopyFromUtf8(CreateText()),
-            FieldType.Bool => true,
-            FieldType.Int32 => random.Next(int.MinValue, int.MaxValue),
-            FieldType.UInt32 => (uint)random.Next(),
-            FieldType.Int64 => random.NextInt64(long.MinValue, long.MaxValue),
-            FieldType.UInt64 => (ulong)random.NextInt64() * 2,
-            FieldType.Float => random.NextSingle(),
-            FieldType.Enum => field.EnumType.Values[random.Next(field.EnumType.Values.Count)].Number,
-            FieldType.Message => CreateMessage(field.MessageType),
-            _ => throw new InvalidOperationException($"{field.FullName} has a type that no spec had before: add it here"),
-        };
+        private object CreateValue(FieldDescriptor field) =>
+            field.FieldType switch
+            {
+                FieldType.String when field.FullName == "docker.swarmkit.v1.Mount.TmpfsOptions.options" => """[["noexec"],["uid","1"]]""",
+                FieldType.String => CreateText(),
+                FieldType.Bytes => ByteString.CopyFromUtf8(CreateText()),
+                FieldType.Bool => true,
+                FieldType.Int32 => random.Next(int.MinValue, int.MaxValue),
+                FieldType.UInt32 => (uint)random.Next(),
+                FieldType.Int64 => random.NextInt64(long.MinValue, long.MaxValue),
+                FieldType.UInt64 => (ulong)random.NextInt64() * 2,
+                FieldType.Float => random.NextSingle(),
+                FieldType.Enum => field.EnumType.Values[random.Next(field.EnumType.Values.Count)].Number,
+                FieldType.Message => CreateMessage(field.MessageType),
+                _ => throw new InvalidOperationException($"{field.FullName} has a type that no spec had before: add it here"),
+            };
 
         // A nullable value has its own message, but its property is an ordinary nullable type.
-        private object CreateMessage(MessageDescriptor type) => type.FullName switch
-        {
-            "google.protobuf.BoolValue" => IsSet(),
-            "google.protobuf.Int64Value" => random.NextInt64(),
-            "google.protobuf.Duration" => IsSet()
-                ? new Duration { Seconds = random.Next(), Nanos = random.Next(1_000_000_000) }
-                : new Duration(),
-            _ => Fill(type.Parser.ParseFrom(ByteString.Empty)),
-        };
+        private object CreateMessage(MessageDescriptor type) =>
+            type.FullName switch
+            {
+                "google.protobuf.BoolValue" => IsSet(),
+                "google.protobuf.Int64Value" => random.NextInt64(),
+                "google.protobuf.Duration" => IsSet()
+                    ? new Duration { Seconds = random.Next(), Nanos = random.Next(1_000_000_000) }
+                    : new Duration(),
+                _ => Fill(type.Parser.ParseFrom(ByteString.Empty)),
+            };
 
         // All texts are different, because targets and names must be unique.
         private string CreateText() => $"text <&> \"é\" {_texts++}";

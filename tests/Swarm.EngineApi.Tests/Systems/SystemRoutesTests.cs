@@ -21,8 +21,9 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     [Fact]
     public async Task Info_WithAnEngine_IsItsResponseWithTheStateOfTheCluster()
     {
-        await using FakeEngine engine = FakeEngines.Create(static call => call.JsonAsync(
-            """{"ID":"1","Later":[1.50,"a&b"],"Swarm":{"LocalNodeState":"inactive"},"Name":"host","Warnings":null}"""));
+        await using FakeEngine engine = FakeEngines.Create(static call =>
+            call.JsonAsync("""{"ID":"1","Later":[1.50,"a&b"],"Swarm":{"LocalNodeState":"inactive"},"Name":"host","Warnings":null}""")
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
         await app.Node.CreateClusterAsync(TestContext.Current.CancellationToken);
 
@@ -38,8 +39,9 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     [Fact]
     public async Task Info_WithoutAnEngine_DescribesTheMachineAndSaysWhy()
     {
-        EngineApp app = await _kit.StartAsync(
-            configure: static services => services.Configure<DockerEngineApiOptions>(static o => o.Engine = null));
+        EngineApp app = await _kit.StartAsync(configure: static services =>
+            services.Configure<DockerEngineApiOptions>(static o => o.Engine = null)
+        );
 
         JsonElement info = (await app.GetAsync("/info")).Json;
 
@@ -53,13 +55,16 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     {
         JsonElement engine = JsonElement.Parse("""{"Swarm":{"LocalNodeState":"active","NodeID":"other"},"Warnings":null}""");
 
-        JsonElement info = JsonElement.Parse(JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { NodeId = "own" }, problem: null)).Span);
+        JsonElement info = JsonElement.Parse(
+            JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { NodeId = "own" }, problem: null)).Span
+        );
 
         Assert.Equal("own", info.GetProperty("Swarm").GetProperty("NodeID").GetString());
         Assert.StartsWith(
             "WARNING: the Docker Engine of this node belongs to another swarm",
             Assert.Single(info.GetProperty("Warnings").EnumerateArray()).GetString(),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -67,7 +72,9 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     {
         JsonElement engine = JsonElement.Parse("""{"Swarm":null,"Warnings":["first"]}""");
 
-        JsonElement info = JsonElement.Parse(JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { Managers = 2 }, problem: null)).Span);
+        JsonElement info = JsonElement.Parse(
+            JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { Managers = 2 }, problem: null)).Span
+        );
         JsonElement swarm = info.GetProperty("Swarm");
 
         string[] warnings = [.. info.GetProperty("Warnings").EnumerateArray().Select(static w => w.GetString()!)];
@@ -75,7 +82,8 @@ public sealed class SystemRoutesTests : IAsyncDisposable
         Assert.StartsWith(
             "WARNING: Running Swarm in a two-manager configuration. This configuration provides\n         no fault tolerance, and",
             warnings[1],
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
         Assert.Equal(warnings[1], Assert.Single(swarm.GetProperty("Warnings").EnumerateArray()).GetString());
     }
 
@@ -83,13 +91,18 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     public async Task DiskUsage_VolumesOfTheClusterAndTheEngine_AreMerged()
     {
         await using FakeEngine engine = FakeEngines.Create(
-            static call => call.JsonAsync("""{"LayersSize":5,"Volumes":[{"Name":"local1"}],"Later":[1.50]}"""), version: "1.51");
+            static call => call.JsonAsync("""{"LayersSize":5,"Volumes":[{"Name":"local1"}],"Later":[1.50]}"""),
+            version: "1.51"
+        );
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
         await app.Node.CreateClusterAsync(TestContext.Current.CancellationToken);
-        EngineResponse created = await app.PostAsync("/volumes/create", """
+        EngineResponse created = await app.PostAsync(
+            "/volumes/create",
+            """
             {"Name":"shared","Driver":"csi-nosuch","ClusterVolumeSpec":{"AccessMode":{"Scope":"multi","Sharing":"all","BlockVolume":{}},
             "AccessibilityRequirements":{},"CapacityRange":{"RequiredBytes":0,"LimitBytes":0},"Availability":"active"}}
-            """);
+            """
+        );
         Assert.Equal(201, created.Status);
 
         JsonElement usage = (await app.GetAsync("/v1.50/system/df")).Json;
@@ -122,7 +135,8 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     public void Version_OfTheEngineComponent_IsTheVersionOfThisApi()
     {
         JsonElement engine = JsonElement.Parse(
-            """{"Components":[{"Name":"Engine","Version":"20.10","Details":{"ApiVersion":"1.41","Arch":"amd64"}}],"Version":"20.10"}""");
+            """{"Components":[{"Name":"Engine","Version":"20.10","Details":{"ApiVersion":"1.41","Arch":"amd64"}}],"Version":"20.10"}"""
+        );
 
         DockerVersion version = SystemVersion.Create(engine);
 

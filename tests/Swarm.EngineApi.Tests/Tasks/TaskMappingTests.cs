@@ -12,11 +12,24 @@ public sealed class TaskMappingTests
     [Theory]
     [InlineData(TaskState.New, "waiting for networks: no free address", "", "waiting for networks: no free address")]
     [InlineData(TaskState.Running, "started", "", "")]
-    [InlineData(TaskState.Failed, "failed", "unhealthy container: its check ended with exit code 1",
-        "dockerexec: unhealthy container: its check ended with exit code 1")]
+    [InlineData(
+        TaskState.Failed,
+        "failed",
+        "unhealthy container: its check ended with exit code 1",
+        "dockerexec: unhealthy container: its check ended with exit code 1"
+    )]
     public void ToDocker_ReasonOfATask_IsItsError(TaskState state, string message, string error, string shown)
     {
-        ClusterTask task = Create("a", 1, new ClusterTaskStatus { State = state, Message = message, Err = error });
+        ClusterTask task = Create(
+            "a",
+            1,
+            new ClusterTaskStatus
+            {
+                State = state,
+                Message = message,
+                Err = error,
+            }
+        );
 
         Assert.Equal(shown, TaskMapping.ToDocker(task).Status.Err);
     }
@@ -43,8 +56,12 @@ public sealed class TaskMappingTests
         Assert.Equal(("", ""), (TaskMapping.ToDocker(ended).Status.Err, TaskMapping.ToDocker(ofJob, [ofJob]).Status.Err));
     }
 
-    private static ClusterTask Create(string id, long time, ClusterTaskStatus status) => new()
-    {
-        Id = id, Meta = new Meta { CreatedAt = new Timestamp { Seconds = time } }, Status = status, DesiredState = TaskState.Running,
-    };
+    private static ClusterTask Create(string id, long time, ClusterTaskStatus status) =>
+        new()
+        {
+            Id = id,
+            Meta = new Meta { CreatedAt = new Timestamp { Seconds = time } },
+            Status = status,
+            DesiredState = TaskState.Running,
+        };
 }

@@ -20,7 +20,9 @@ public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         ulong version = (await App.GetAsync($"/services/{id}")).Json.GetProperty("Version").GetProperty("Index").GetUInt64();
 
         EngineResponse updated = await App.PostAsync(
-            FormattableString.Invariant($"/services/{id}/update?version={version}"), CreateSpec("fresh", "nginx:2", replicas: 2));
+            FormattableString.Invariant($"/services/{id}/update?version={version}"),
+            CreateSpec("fresh", "nginx:2", replicas: 2)
+        );
 
         Assert.Equal((200, 2), (updated.Status, before.Length));
         Assert.Empty((await ListAsync(filters)).Intersect(before));
@@ -35,8 +37,14 @@ public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         foreach (string reference in (string[])[id, id[..12], $"found.1.{id}"])
         {
             JsonElement task = (await App.GetAsync($"/tasks/{reference}")).Json;
-            Assert.Equal((id, service, "running"), (
-                task.GetProperty("ID").GetString(), task.GetProperty("ServiceID").GetString(), task.GetProperty("DesiredState").GetString()));
+            Assert.Equal(
+                (id, service, "running"),
+                (
+                    task.GetProperty("ID").GetString(),
+                    task.GetProperty("ServiceID").GetString(),
+                    task.GetProperty("DesiredState").GetString()
+                )
+            );
         }
     }
 
@@ -83,22 +91,39 @@ public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         {
             foreach (NodeStatus.Types.State state in (NodeStatus.Types.State[])[NodeStatus.Types.State.Down, NodeStatus.Types.State.Ready])
             {
-                tx.Create(new Node { Id = $"{state}", Spec = new NodeSpec(), Status = new NodeStatus { State = state } });
-                tx.Create(new ClusterTask
-                {
-                    Id = $"on-{state}", NodeId = $"{state}", ServiceId = "removed", Spec = new TaskSpec { Container = new ContainerSpec() },
-                    DesiredState = TaskState.Remove, Status = new ClusterTaskStatus { State = TaskState.Running },
-                });
+                tx.Create(
+                    new Node
+                    {
+                        Id = $"{state}",
+                        Spec = new NodeSpec(),
+                        Status = new NodeStatus { State = state },
+                    }
+                );
+                tx.Create(
+                    new ClusterTask
+                    {
+                        Id = $"on-{state}",
+                        NodeId = $"{state}",
+                        ServiceId = "removed",
+                        Spec = new TaskSpec { Container = new ContainerSpec() },
+                        DesiredState = TaskState.Remove,
+                        Status = new ClusterTaskStatus { State = TaskState.Running },
+                    }
+                );
             }
         });
 
-        Assert.Equal(["on-Ready"], (await app.GetAsync("/tasks")).Json.EnumerateArray().Select(static t => t.GetProperty("ID").GetString()));
+        Assert.Equal(
+            ["on-Ready"],
+            (await app.GetAsync("/tasks")).Json.EnumerateArray().Select(static t => t.GetProperty("ID").GetString())
+        );
     }
 
-    private static string CreateSpec(string name, string image, int replicas) => $$"""
-        {"Name":"{{name}}","Labels":{"tier":"{{name}}"},"TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },
-        "Mode":{"Replicated":{"Replicas":{{replicas}}} } }
-        """;
+    private static string CreateSpec(string name, string image, int replicas) =>
+        $$"""
+            {"Name":"{{name}}","Labels":{"tier":"{{name}}"},"TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },
+            "Mode":{"Replicated":{"Replicas":{{replicas}}} } }
+            """;
 
     private async Task<string> CreateServiceAsync(string name, int replicas)
     {

@@ -8,13 +8,17 @@ namespace Swarm.EngineApi.Tests.Volumes;
 public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
 {
     // The managers also change the volume, because its plugin does not exist.
-    private Task<EngineResponse> DrainAsync(string name) => EngineKit.UpdateAsync(async () =>
-    {
-        JsonElement volume = (await App.GetAsync($"/volumes/{name}")).Json.GetProperty("ClusterVolume");
-        ulong version = volume.GetProperty("Version").GetProperty("Index").GetUInt64();
-        return await App.SendAsync(
-            HttpMethod.Put, FormattableString.Invariant($"/volumes/{name}?version={version}"), """{"Spec":{"Availability":"drain"}}""");
-    });
+    private Task<EngineResponse> DrainAsync(string name) =>
+        EngineKit.UpdateAsync(async () =>
+        {
+            JsonElement volume = (await App.GetAsync($"/volumes/{name}")).Json.GetProperty("ClusterVolume");
+            ulong version = volume.GetProperty("Version").GetProperty("Index").GetUInt64();
+            return await App.SendAsync(
+                HttpMethod.Put,
+                FormattableString.Invariant($"/volumes/{name}?version={version}"),
+                """{"Spec":{"Availability":"drain"}}"""
+            );
+        });
 
     private const string Spec = """
         "ClusterVolumeSpec":{"AccessMode":{"Scope":"multi","Sharing":"all","BlockVolume":{}},"AccessibilityRequirements":{},
@@ -33,8 +37,10 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
         JsonElement found = (await App.GetAsync($"/volumes/{id}")).Json;
         EngineResponse removed = await App.SendAsync(HttpMethod.Delete, "/volumes/cv?force=1");
 
-        Assert.Equal((201, "csi-nosuch", "global"), (
-            created.Status, created.Json.GetProperty("Driver").GetString(), created.Json.GetProperty("Scope").GetString()));
+        Assert.Equal(
+            (201, "csi-nosuch", "global"),
+            (created.Status, created.Json.GetProperty("Driver").GetString(), created.Json.GetProperty("Scope").GetString())
+        );
         Assert.Equal((200, ""), (changed.Status, changed.Body));
         Assert.Equal("drain", found.GetProperty("ClusterVolume").GetProperty("Spec").GetProperty("Availability").GetString());
         Assert.Equal((204, ""), (removed.Status, removed.Body));
@@ -77,10 +83,12 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
         {
             EngineResponse[] rejected =
             [
-                await App.SendAsync(HttpMethod.Delete, "/volumes/kept"), await App.SendAsync(HttpMethod.Delete, "/volumes/kept?force=1"),
+                await App.SendAsync(HttpMethod.Delete, "/volumes/kept"),
+                await App.SendAsync(HttpMethod.Delete, "/volumes/kept?force=1"),
             ];
-            Assert.All(
-                rejected, static response => Assert.Equal((503, "the Docker Engine does not respond"), (response.Status, response.Error)));
+            Assert.All(rejected, static response =>
+                Assert.Equal((503, "the Docker Engine does not respond"), (response.Status, response.Error))
+            );
             Assert.False(cluster.State.Get<Volume>(id)!.PendingDelete);
 
             EngineResponse removed = await App.SendAsync(HttpMethod.Delete, $"/volumes/{id}?force=1");
@@ -107,14 +115,17 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
         await CreateAsync("known");
         EngineResponse secret = await App.PostAsync(
             "/volumes/create",
-            """{"ClusterVolumeSpec":{"AccessMode":{"BlockVolume":{}},"Secrets":[{"Key":"a","Secret":"s"}]},"Driver":"d","Name":"cv1"}""");
+            """{"ClusterVolumeSpec":{"AccessMode":{"BlockVolume":{}},"Secrets":[{"Key":"a","Secret":"s"}]},"Driver":"d","Name":"cv1"}"""
+        );
         EngineResponse version = await App.SendAsync(HttpMethod.Put, "/volumes/known", "{}");
         EngineResponse conflict = await App.SendAsync(HttpMethod.Put, "/volumes/known?version=999999", "{}");
         EngineResponse missing = await App.SendAsync(HttpMethod.Put, "/volumes/nosuch?version=1", "{}");
 
         Assert.Equal((400, "rpc error: code = InvalidArgument desc = secret not found: s"), (secret.Status, secret.Error));
         Assert.Equal(
-            (400, "invalid swarm object version '': strconv.ParseUint: parsing \"\": invalid syntax"), (version.Status, version.Error));
+            (400, "invalid swarm object version '': strconv.ParseUint: parsing \"\": invalid syntax"),
+            (version.Status, version.Error)
+        );
         Assert.Equal((500, "rpc error: code = Unknown desc = update out of sequence"), (conflict.Status, conflict.Error));
         Assert.Equal((404, "volume nosuch not found"), (missing.Status, missing.Error));
     }

@@ -45,7 +45,11 @@ public sealed class DeclaredClusterTests : IDisposable
         SwarmNodeOptions options = Options();
         options.JoinToken = NodeKit.WorkerToken(first);
         await using SwarmNode second = _kit.Node(
-            "b", new InMemoryNodeIdentityStore(), options, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));
+            "b",
+            new InMemoryNodeIdentityStore(),
+            options,
+            discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress)
+        );
 
         await second.StartAsync(TestContext.Current.CancellationToken);
 
@@ -59,7 +63,12 @@ public sealed class DeclaredClusterTests : IDisposable
         await first.StartAsync(TestContext.Current.CancellationToken);
         var vault = new LateTokens(NodeKit.WorkerToken(first), nulls: 2);
         await using SwarmNode second = _kit.Node(
-            "b", new InMemoryNodeIdentityStore(), Options(), tokens: vault, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));
+            "b",
+            new InMemoryNodeIdentityStore(),
+            Options(),
+            tokens: vault,
+            discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress)
+        );
         Task joining = second.StartAsync(TestContext.Current.CancellationToken);
         await _kit.LineAsync("waiting for the cluster that node 'a' creates: there is no join token yet");
 
@@ -134,7 +143,12 @@ public sealed class DeclaredClusterTests : IDisposable
         await running.StartAsync(TestContext.Current.CancellationToken);
         SwarmNodeOptions options = Options();
         options.Listen = "10.0.0.9:4242";
-        await using SwarmNode second = _kit.Node("a", new InMemoryNodeIdentityStore(), options, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));
+        await using SwarmNode second = _kit.Node(
+            "a",
+            new InMemoryNodeIdentityStore(),
+            options,
+            discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress)
+        );
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.StartAsync(TestContext.Current.CancellationToken));
 
@@ -148,7 +162,12 @@ public sealed class DeclaredClusterTests : IDisposable
         await running.StartAsync(TestContext.Current.CancellationToken);
         SwarmNodeOptions options = Options();
         (options.Listen, options.JoinToken) = ("10.0.0.9:4242", NodeKit.WorkerToken(running));
-        await using SwarmNode first = _kit.Node("a", new InMemoryNodeIdentityStore(), options, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));
+        await using SwarmNode first = _kit.Node(
+            "a",
+            new InMemoryNodeIdentityStore(),
+            options,
+            discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress)
+        );
 
         await first.StartAsync(TestContext.Current.CancellationToken);
 
@@ -159,12 +178,15 @@ public sealed class DeclaredClusterTests : IDisposable
     public async Task TwoFirstNodes_AtTheSameInstant_MakeOneCluster()
     {
         // Each node has its own directory and address. So only the shared token can prevent two clusters.
-        SwarmNode[] nodes = [.. new[] { "10.0.0.1:4242", "10.0.0.2:4242" }.Select(address =>
-        {
-            SwarmNodeOptions options = Options();
-            options.Listen = address;
-            return _kit.Node("a", new InMemoryNodeIdentityStore(), options, tokens: _token, host: $"host {address}");
-        })];
+        SwarmNode[] nodes =
+        [
+            .. new[] { "10.0.0.1:4242", "10.0.0.2:4242" }.Select(address =>
+            {
+                SwarmNodeOptions options = Options();
+                options.Listen = address;
+                return _kit.Node("a", new InMemoryNodeIdentityStore(), options, tokens: _token, host: $"host {address}");
+            }),
+        ];
         var failures = new List<SwarmException>();
         Task[] starts = [.. nodes.Select(n => n.StartAsync(TestContext.Current.CancellationToken))];
         foreach (Task start in starts)
@@ -222,10 +244,16 @@ public sealed class DeclaredClusterTests : IDisposable
         SwarmNodeOptions options = Options();
         options.ClusterTimeout = TimeSpan.FromSeconds(10);
         await using SwarmNode second = _kit.Node(
-            "b", new InMemoryNodeIdentityStore(), options, tokens: _token, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));
+            "b",
+            new InMemoryNodeIdentityStore(),
+            options,
+            tokens: _token,
+            discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress)
+        );
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => _kit.AdvanceUntilAsync(second.StartAsync(TestContext.Current.CancellationToken)));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            _kit.AdvanceUntilAsync(second.StartAsync(TestContext.Current.CancellationToken))
+        );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, e.Code);
         Assert.Equal($"node 'b' waited 10 s for the cluster of node 'a': there is no join token in {_token.FullPath} yet", e.Message);
@@ -251,9 +279,10 @@ public sealed class DeclaredClusterTests : IDisposable
     public async Task Other_WithoutAManagerYet_SaysWhereItLooks(string way)
     {
         string list = _temporary.At("managers");
-        IManagerDiscovery discovery = way == "file"
-            ? new JoinFile(list)
-            : new DnsManagerDiscovery("app-0.app", 4242, (_, _) => Task.FromResult<System.Net.IPAddress[]>([]));
+        IManagerDiscovery discovery =
+            way == "file"
+                ? new JoinFile(list)
+                : new DnsManagerDiscovery("app-0.app", 4242, (_, _) => Task.FromResult<System.Net.IPAddress[]>([]));
         SwarmNodeOptions options = Options();
         options.JoinToken = ClusterCa.Create(_kit.Issuer, _kit.Time.GetUtcNow()).CreateToken().Text;
         await using SwarmNode second = _kit.Node("b", new InMemoryNodeIdentityStore(), options, discovery: discovery);
@@ -274,7 +303,11 @@ public sealed class DeclaredClusterTests : IDisposable
         Cluster cluster = await first.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, TestContext.Current.CancellationToken);
 
         await first.Client.Clusters.UpdateAsync(
-            cluster.Id, _ => { }, new KeyRotation { WorkerJoinToken = true }, TestContext.Current.CancellationToken);
+            cluster.Id,
+            _ => { },
+            new KeyRotation { WorkerJoinToken = true },
+            TestContext.Current.CancellationToken
+        );
 
         Assert.NotEqual(before, NodeKit.WorkerToken(first));
         await Eventually.TrueAsync(() => File.ReadAllText(_token.FullPath).Contains(NodeKit.WorkerToken(first), StringComparison.Ordinal));
@@ -312,11 +345,7 @@ public sealed class DeclaredClusterTests : IDisposable
         public ValueTask<string?> GetTokenAsync(CancellationToken cancellationToken = default) => new(++Asked > nulls ? token : null);
     }
 
-    private static SwarmNodeOptions Options() => new()
-    {
-        Listen = NodeKit.ManagerAddress,
-        FirstNode = "a",
-    };
+    private static SwarmNodeOptions Options() => new() { Listen = NodeKit.ManagerAddress, FirstNode = "a" };
 
     private SwarmNode Declared(string name, INodeIdentityStore identity) =>
         _kit.Node(name, identity, Options(), tokens: _token, discovery: new StaticManagerDiscovery(NodeKit.ManagerAddress));

@@ -14,11 +14,19 @@ public sealed class FirstStartMachineTests
         var machine = new FirstStartMachine("id-b", "b:1", peers);
         PeerReply[] silent = [new PeerReply("a:1", null, "no connection")];
         machine.BeginRound(peers);
-        Assert.StartsWith("missing peers: a:1", Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "missing peers: a:1",
+            Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason,
+            StringComparison.Ordinal
+        );
 
         machine.EndRound([new PeerReply("a:1", new FirstStartMachine("id-a", "a:1", peers).State)]);
 
-        Assert.StartsWith("a:1 creates the cluster", Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "a:1 creates the cluster",
+            Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -36,10 +44,12 @@ public sealed class FirstStartMachineTests
         Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", Peers), Empty("b", id: "1", creator: "other")));
 
     [Fact]
-    public void Node_AnotherPeerRespondsAtAnOldAddress_SaysSo() => Assert.Contains(
-        "b: the node c responds at this address",
-        Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", []), Empty("c", id: "1", creator: ""))).Reason,
-        StringComparison.Ordinal);
+    public void Node_AnotherPeerRespondsAtAnOldAddress_SaysSo() =>
+        Assert.Contains(
+            "b: the node c responds at this address",
+            Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", []), Empty("c", id: "1", creator: ""))).Reason,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Node_ManagersOfTwoClustersRespond_JoinsNone()
@@ -47,13 +57,21 @@ public sealed class FirstStartMachineTests
         var machine = new FirstStartMachine("own", "a", []);
         IReadOnlyList<string> others = machine.BeginRound(["a", "b", "c"]);
 
-        FirstStartStep step = machine.EndRound([.. others.Select(static p => new PeerReply(p, new() { ClusterId = $"{p}1", JoinToken = "t" }))]);
+        FirstStartStep step = machine.EndRound([
+            .. others.Select(static p => new PeerReply(p, new() { ClusterId = $"{p}1", JoinToken = "t" })),
+        ]);
 
         Assert.Contains("different clusters: b to b1, c to c1", Assert.IsType<FirstStartStep.Wait>(step).Reason, StringComparison.Ordinal);
     }
 
     private static PeerStateResponse Empty(string address, string id, string creator) =>
-        new() { Id = id, Address = address, Peers = { Peers }, CreatorId = creator };
+        new()
+        {
+            Id = id,
+            Address = address,
+            Peers = { Peers },
+            CreatorId = creator,
+        };
 
     private static FirstStartStep Round(FirstStartMachine machine, PeerStateResponse state) =>
         machine.EndRound([new PeerReply(Assert.Single(machine.BeginRound(Peers)), state)]);

@@ -32,11 +32,17 @@ internal sealed class FirstStartWorld
     {
         (_random, _bug) = (new SeededRandom(seed), bug);
         _scenario = (Scenario)Math.Max(0, _random.Next(4) - 1);
-        _all = [.. "abcde"[..(_scenario == Scenario.LostDirectories ? 2 + _random.Next(3) : 3 + _random.Next(3))].Select(static c => $"{c}")];
+        _all =
+        [
+            .. "abcde"[..(_scenario == Scenario.LostDirectories ? 2 + _random.Next(3) : 3 + _random.Next(3))].Select(static c => $"{c}"),
+        ];
         _machines = [.. _all.Select(static address => new Machine(address))];
         foreach (Machine machine in _machines)
         {
-            machine.Found = _scenario == Scenario.LostDirectories ? _all : _scenario == Scenario.GrowingName ? _all[^2..] : PickMajority(machine);
+            machine.Found =
+                _scenario == Scenario.LostDirectories ? _all
+                : _scenario == Scenario.GrowingName ? _all[^2..]
+                : PickMajority(machine);
         }
     }
 
@@ -147,7 +153,10 @@ internal sealed class FirstStartWorld
         Machine peer = _machines[Array.IndexOf(_all, peers[index])];
         replies[index] = new PeerReply(
             peer.Address,
-            !Reaches(machine, peer) ? null : peer.IsManager ? new PeerStateResponse { ClusterId = peer.Cluster, JoinToken = "token" } : peer.Served);
+            !Reaches(machine, peer) ? null
+                : peer.IsManager ? new PeerStateResponse { ClusterId = peer.Cluster, JoinToken = "token" }
+                : peer.Served
+        );
         machine.Next = () => Ask(machine, peers, replies, first, left - 1);
     }
 
@@ -156,8 +165,22 @@ internal sealed class FirstStartWorld
         if (_bug == FirstStartBug.MajorityIsEnough && 2 * replies.Count(static r => r.State is null) <= replies.Length)
         {
             PeerStateResponse own = machine.Start!.State;
-            replies = [.. replies.Select(r => r.State is not null ? r
-                : r with { State = new PeerStateResponse { Address = r.Address, Peers = { own.Peers }, CreatorId = own.Id } })];
+            replies =
+            [
+                .. replies.Select(r =>
+                    r.State is not null
+                        ? r
+                        : r with
+                        {
+                            State = new PeerStateResponse
+                            {
+                                Address = r.Address,
+                                Peers = { own.Peers },
+                                CreatorId = own.Id,
+                            },
+                        }
+                ),
+            ];
         }
 
         switch (machine.Start!.EndRound(replies))
@@ -170,7 +193,9 @@ internal sealed class FirstStartWorld
                 break;
             case FirstStartStep.Join join:
                 string cluster = join.Managers[0].State!.ClusterId;
-                StopServing(machine, () => machine.Next = HasManager(machine, cluster) ? () => Enter(machine, cluster, isManager: false) : null);
+                StopServing(machine, () =>
+                    machine.Next = HasManager(machine, cluster) ? () => Enter(machine, cluster, isManager: false) : null
+                );
                 break;
             default:
                 machine.Served = machine.Start.State;
@@ -183,7 +208,8 @@ internal sealed class FirstStartWorld
 
     private static bool Reaches(Machine machine, Machine peer) => peer.IsUp && peer.Side == machine.Side;
 
-    private bool HasManager(Machine machine, string cluster) => _machines.Any(m => m.IsManager && m.Cluster == cluster && Reaches(machine, m));
+    private bool HasManager(Machine machine, string cluster) =>
+        _machines.Any(m => m.IsManager && m.Cluster == cluster && Reaches(machine, m));
 
     private void Enter(Machine machine, string cluster, bool isManager)
     {

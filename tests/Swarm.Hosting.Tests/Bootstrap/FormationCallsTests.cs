@@ -31,11 +31,19 @@ public sealed class FormationCallsTests
     [InlineData("returns the proof of the caller", "another secret", 1)]
     public async Task ManInTheMiddle_IsRejected_AndReceivesNoToken(string attack, string problem, int proofs)
     {
-        await using IAsyncDisposable real = _host.Listen("real:1", [_calls.Serve(_manager, static () => new() { JoinToken = "token" })], _manager, _mailbox);
-        await using IRpcConnection onward = _host.CreateConnector(RpcTrust.Unverified).Connect("real:1", SwarmRoleNames.CertificateAuthority);
+        await using IAsyncDisposable real = _host.Listen(
+            "real:1",
+            [_calls.Serve(_manager, static () => new() { JoinToken = "token" })],
+            _manager,
+            _mailbox
+        );
+        await using IRpcConnection onward = _host
+            .CreateConnector(RpcTrust.Unverified)
+            .Connect("real:1", SwarmRoleNames.CertificateAuthority);
         var middle = new Middle(
             (attack == "relays with the real root" ? _manager : _attacker).Current!.RootPem,
-            attack.StartsWith("relays", StringComparison.Ordinal) ? new Formation.FormationClient(onward.Invoker) : null);
+            attack.StartsWith("relays", StringComparison.Ordinal) ? new Formation.FormationClient(onward.Invoker) : null
+        );
         await using IAsyncDisposable listener = _host.Listen("middle:1", [Formation.BindService(middle)], _attacker, _mailbox);
 
         IReadOnlyList<PeerReply> replies = await _calls.AskAsync(["real:1", "middle:1"], TestContext.Current.CancellationToken);
@@ -46,8 +54,12 @@ public sealed class FormationCallsTests
         Assert.Equal((proofs, null), (middle.Proofs, middle.Received));
     }
 
-    private static NodeCredentialsSource CreateCredentials() => new(ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow)
-        .IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UtcNow));
+    private static NodeCredentialsSource CreateCredentials() =>
+        new(
+            ClusterCa
+                .Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow)
+                .IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UtcNow)
+        );
 
     private sealed class Middle(ByteString root, Formation.FormationClient? real) : Formation.FormationBase
     {
@@ -62,7 +74,12 @@ public sealed class FormationCallsTests
         {
             Proofs++;
             return real is null
-                ? new PeerStateResponse { Proof = request.Proof, Time = Timestamp.FromDateTime(DateTime.UtcNow), JoinToken = "false" }
+                ? new PeerStateResponse
+                {
+                    Proof = request.Proof,
+                    Time = Timestamp.FromDateTime(DateTime.UtcNow),
+                    JoinToken = "false",
+                }
                 : Received = await real.GetStateAsync(request);
         }
     }

@@ -14,7 +14,10 @@ public sealed class PeerHostsTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
     private readonly NodeKit _log = new();
-    private readonly string[] _peers = [.. Enumerable.Range(0, 3).Select(static _ => AddSwarmNodeTests.FreeAddress()).Order(StringComparer.Ordinal)];
+    private readonly string[] _peers =
+    [
+        .. Enumerable.Range(0, 3).Select(static _ => AddSwarmNodeTests.FreeAddress()).Order(StringComparer.Ordinal),
+    ];
 
     public void Dispose()
     {
@@ -26,7 +29,9 @@ public sealed class PeerHostsTests : IDisposable
     public async Task ThreeHosts_CreateOneCluster_AndItsCreatorJoinsAgainAfterItLostItsDirectory()
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
-        using IHost creator = Build(0, "first"), second = Build(1, "second"), third = Build(2, "third");
+        using IHost creator = Build(0, "first"),
+            second = Build(1, "second"),
+            third = Build(2, "third");
         IHost[] hosts = [creator, second, third];
         SwarmNode[] nodes = [.. hosts.Select(NodeOf)];
         Task started = Task.WhenAll(hosts.Reverse().Select(host => host.StartAsync(cancel)));
@@ -41,7 +46,9 @@ public sealed class PeerHostsTests : IDisposable
         using IHost returned = Build(0, "empty");
         await returned.StartAsync(cancel);
         SwarmNode again = NodeOf(returned);
-        await WaitAsync("the node is healthy", () => SwarmNodeHealthCheck.Check(again.Status, HealthStatus.Unhealthy).Status == HealthStatus.Healthy);
+        await WaitAsync("the node is healthy", () =>
+            SwarmNodeHealthCheck.Check(again.Status, HealthStatus.Unhealthy).Status == HealthStatus.Healthy
+        );
         Assert.Equal(NodeRole.Manager, again.Status.Role);
         await WaitAsync("the node is a manager again", () => again.Status.IsReady && AreVoters([again, nodes[1], nodes[2]]));
 
@@ -55,24 +62,33 @@ public sealed class PeerHostsTests : IDisposable
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         string cluster;
-        using (IHost first = Build(0, "first"), second = Build(1, "kept"), third = Build(2, "third"))
+        using (
+            IHost first = Build(0, "first"),
+                second = Build(1, "kept"),
+                third = Build(2, "third")
+        )
         {
-            await Task.WhenAll(first.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
+            await Task.WhenAll(first.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel))
+                .WaitAsync(TestLimits.Hang, cancel);
             await WaitAsync("three managers vote", () => AreVoters([NodeOf(first), NodeOf(second), NodeOf(third)]));
             cluster = NodeOf(second).ClusterId;
             await Task.WhenAll(first.StopAsync(cancel), second.StopAsync(cancel), third.StopAsync(cancel));
         }
 
-        using IHost one = Build(0, "empty-1"), three = Build(2, "empty-3");
+        using IHost one = Build(0, "empty-1"),
+            three = Build(2, "empty-3");
         Task joined = Task.WhenAll(one.StartAsync(cancel), three.StartAsync(cancel));
         using (IHost alone = Build(1, "kept"))
         {
             Task started = alone.StartAsync(cancel);
-            await WaitAsync("the manager logs the option", () => _log.Lines.Any(
-                static l => l.StartsWith("Warning: The cluster has no leader", StringComparison.Ordinal) && NamesTheOption(l)));
-            await WaitAsync(
-                "the health check of an empty node names the option",
-                () => NamesTheOption(SwarmNodeHealthCheck.Check(NodeOf(one).Status, HealthStatus.Unhealthy).Description!));
+            await WaitAsync("the manager logs the option", () =>
+                _log.Lines.Any(static l =>
+                    l.StartsWith("Warning: The cluster has no leader", StringComparison.Ordinal) && NamesTheOption(l)
+                )
+            );
+            await WaitAsync("the health check of an empty node names the option", () =>
+                NamesTheOption(SwarmNodeHealthCheck.Check(NodeOf(one).Status, HealthStatus.Unhealthy).Description!)
+            );
             await started.WaitAsync(TestLimits.Hang, cancel);
             await alone.StopAsync(cancel);
         }
@@ -93,9 +109,14 @@ public sealed class PeerHostsTests : IDisposable
     public async Task Machine_IsRemoved_TheOthersContinueWithTheOldAndTheNewList()
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
-        using (IHost leaving = Build(0, "first"), second = Build(1, "second"), third = Build(2, "third"))
+        using (
+            IHost leaving = Build(0, "first"),
+                second = Build(1, "second"),
+                third = Build(2, "third")
+        )
         {
-            await Task.WhenAll(leaving.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
+            await Task.WhenAll(leaving.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel))
+                .WaitAsync(TestLimits.Hang, cancel);
             SwarmNode[] nodes = [NodeOf(leaving), NodeOf(second), NodeOf(third)];
             await WaitAsync("three managers vote", () => AreVoters(nodes));
             NodeOperations operations = nodes[1].Client.Nodes;
@@ -113,7 +134,8 @@ public sealed class PeerHostsTests : IDisposable
         // A deployment gives the new list to one node after the other.
         foreach (string[] list in new[] { _peers, _peers[1..] })
         {
-            using IHost second = Build(1, "second", _peers[1..]), third = Build(2, "third", list);
+            using IHost second = Build(1, "second", _peers[1..]),
+                third = Build(2, "third", list);
             await Task.WhenAll(second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
             await ContinuesAsync([NodeOf(second), NodeOf(third)], $"peers-{list.Length}");
             await Task.WhenAll(second.StopAsync(cancel), third.StopAsync(cancel));
@@ -125,24 +147,40 @@ public sealed class PeerHostsTests : IDisposable
             await nodes[0].Client.Nodes.UpdateAsync(nodes[1].NodeId, spec => (spec.Annotations ??= new()).Labels["step"] = step, cancel);
             Assert.Equal(
                 nodes.Select(static n => n.NodeId).Order(StringComparer.Ordinal),
-                (await nodes[1].Client.Nodes.ListAsync(cancellationToken: cancel)).Select(static n => n.Id).Order(StringComparer.Ordinal));
+                (await nodes[1].Client.Nodes.ListAsync(cancellationToken: cancel)).Select(static n => n.Id).Order(StringComparer.Ordinal)
+            );
         }
     }
 
-    private static bool AreVoters(SwarmNode[] nodes) => nodes.All(node => node.Manager?.ManagerStatuses.Members is { } members
-        && members.Where(static m => !m.IsLearner).Select(static m => m.NodeId).ToHashSet().SetEquals(nodes.Select(static n => n.NodeId)));
+    private static bool AreVoters(SwarmNode[] nodes) =>
+        nodes.All(node =>
+            node.Manager?.ManagerStatuses.Members is { } members
+            && members
+                .Where(static m => !m.IsLearner)
+                .Select(static m => m.NodeId)
+                .ToHashSet()
+                .SetEquals(nodes.Select(static n => n.NodeId))
+        );
 
     private static SwarmNode NodeOf(IHost host) => host.Services.GetRequiredService<SwarmNode>();
 
-    private Task WaitAsync(string what, Func<bool> holds) => Eventually.TrueAsync(holds, () => string.Join('\n', _log.Lines.TakeLast(60)), what);
+    private Task WaitAsync(string what, Func<bool> holds) =>
+        Eventually.TrueAsync(holds, () => string.Join('\n', _log.Lines.TakeLast(60)), what);
 
     private IHost Build(int peer, string directory, string[]? peers = null, bool forcesNewCluster = false)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
-        builder.Services
-            .AddSwarmNode(node => (node.Peers, node.Secret, node.Listen, node.StateDirectory, node.ForceNewCluster) =
-                (peers ?? _peers, PeersTests.Secret, _peers[peer], _temporary.At(directory), forcesNewCluster))
+        builder
+            .Services.AddSwarmNode(node =>
+                (node.Peers, node.Secret, node.Listen, node.StateDirectory, node.ForceNewCluster) = (
+                    peers ?? _peers,
+                    PeersTests.Secret,
+                    _peers[peer],
+                    _temporary.At(directory),
+                    forcesNewCluster
+                )
+            )
             .UseInProcessExecutor(static _ => { });
         return builder.Build();
     }

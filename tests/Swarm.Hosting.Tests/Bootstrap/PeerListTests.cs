@@ -18,7 +18,12 @@ public sealed class PeerListTests
     [InlineData("a b", PeersTests.Secret, "cluster.join", "Peers replaces JoinFile")]
     public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinFile, string words)
     {
-        var options = new SwarmNodeOptions { Peers = peers.Split(' '), Secret = secret, JoinFile = joinFile };
+        var options = new SwarmNodeOptions
+        {
+            Peers = peers.Split(' '),
+            Secret = secret,
+            JoinFile = joinFile,
+        };
 
         Assert.Contains(words, Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
     }
@@ -31,7 +36,13 @@ public sealed class PeerListTests
     [InlineData("far nowhere", "x", "", "192.0.2.201:4242", "far:4242 0.0.0.0:4242 192.0.2.201:4242")]
     [InlineData("all:5000", "x", "", "", "127.0.0.1:5000 127.0.0.1:5000 ")]
     [InlineData("far nowhere", "x", "", "", null)]
-    public async Task FindOwn_ByNameOrAddress_SelectsTheAddresses(string peers, string host, string listen, string advertise, string? expected)
+    public async Task FindOwn_ByNameOrAddress_SelectsTheAddresses(
+        string peers,
+        string host,
+        string listen,
+        string advertise,
+        string? expected
+    )
     {
         var options = new SwarmNodeOptions { Hostname = host, Advertise = advertise };
         options.Listen = listen.Length > 0 ? listen : options.Listen;
@@ -44,8 +55,9 @@ public sealed class PeerListTests
     [Fact]
     public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
     {
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-            () => Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains("set Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);
     }
@@ -61,20 +73,33 @@ public sealed class PeerListTests
     [InlineData("/database", true)]
     [InlineData("/data/memory/node", true)]
     [InlineData("/my data/node", false)]
-    public void StateDirectory_InAContainer_IsTemporaryWithoutAVolume(string directory, bool isTemporary) => Assert.Equal(
-        isTemporary,
-        ContainerStorage.IsTemporary(
-            directory, ["overlay / overlay rw 0 0", "tmpfs /data/memory tmpfs rw 0 0", "/dev/a /data ext4 rw 0 0", @"/dev/b /my\040data xfs rw 0 0"]));
+    public void StateDirectory_InAContainer_IsTemporaryWithoutAVolume(string directory, bool isTemporary) =>
+        Assert.Equal(
+            isTemporary,
+            ContainerStorage.IsTemporary(
+                directory,
+                [
+                    "overlay / overlay rw 0 0",
+                    "tmpfs /data/memory tmpfs rw 0 0",
+                    "/dev/a /data ext4 rw 0 0",
+                    @"/dev/b /my\040data xfs rw 0 0",
+                ]
+            )
+        );
 
     private static PeerList Create(string peers) => new(peers.Split(' '), Resolve, TimeProvider.System);
 
-    private static Task<IPAddress[]> Resolve(string name, CancellationToken cancellationToken) => Task.FromResult(Array.ConvertAll(
-        name switch
-        {
-            "self" => new[] { "127.0.1.1" },
-            "far" => ["192.0.2.201"],
-            "all" => ["192.0.2.201", "2001:db8::1", "127.0.0.1"],
-            _ => throw new SocketException((int)SocketError.HostNotFound),
-        },
-        IPAddress.Parse));
+    private static Task<IPAddress[]> Resolve(string name, CancellationToken cancellationToken) =>
+        Task.FromResult(
+            Array.ConvertAll(
+                name switch
+                {
+                    "self" => new[] { "127.0.1.1" },
+                    "far" => ["192.0.2.201"],
+                    "all" => ["192.0.2.201", "2001:db8::1", "127.0.0.1"],
+                    _ => throw new SocketException((int)SocketError.HostNotFound),
+                },
+                IPAddress.Parse
+            )
+        );
 }

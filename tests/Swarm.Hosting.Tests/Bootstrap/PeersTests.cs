@@ -82,7 +82,8 @@ public sealed class PeersTests : IAsyncDisposable
     [Fact]
     public async Task Worker_ConnectsFromAnotherAddress_AdvertisesItsEntry()
     {
-        SwarmNode first = Start(1, Peers(2)), worker = Start(2, Peers(2));
+        SwarmNode first = Start(1, Peers(2)),
+            worker = Start(2, Peers(2));
         await OneClusterAsync(first, worker);
         Node Stored() => first.Manager!.Writer.Committed.Get<Node>(worker.NodeId)!;
 
@@ -99,7 +100,11 @@ public sealed class PeersTests : IAsyncDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => _kit.AdvanceUntilAsync(StartOf(node)));
 
-        Assert.Contains("waited 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine", e.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "waited 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
+            e.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -126,8 +131,13 @@ public sealed class PeersTests : IAsyncDisposable
         _calls.Clear();
 
         await first.StopAsync();
-        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(
-            () => _calls.Count(static c => c == (2, "10.0.0.3:4242")) >= 2, () => string.Join(", ", _calls), "the worker has asked its peers twice"));
+        await _kit.AdvanceUntilAsync(
+            Eventually.TrueAsync(
+                () => _calls.Count(static c => c == (2, "10.0.0.3:4242")) >= 2,
+                () => string.Join(", ", _calls),
+                "the worker has asked its peers twice"
+            )
+        );
 
         Assert.Equal(["10.0.0.1:4242"], identity.LoadManagers());
     }
@@ -159,7 +169,9 @@ public sealed class PeersTests : IAsyncDisposable
 
         await StartOf(Start(3, Peers(3), identity));
 
-        await _kit.LineAsync($"Error: the peer 10.0.0.1:4242 is a manager of cluster {first.ClusterId}, but this node belongs to cluster {old.ClusterId}");
+        await _kit.LineAsync(
+            $"Error: the peer 10.0.0.1:4242 is a manager of cluster {first.ClusterId}, but this node belongs to cluster {old.ClusterId}"
+        );
     }
 
     [Fact]
@@ -172,17 +184,27 @@ public sealed class PeersTests : IAsyncDisposable
 
         Array.ForEach(nodes, static node => _ = node.StartAsync(TestContext.Current.CancellationToken));
 
-        await kit.WaitUntilAsync(
-            "both nodes name the clock",
-            () => nodes.All(static n => n.Status.StateReason.Contains("its clock differs from this clock by ", StringComparison.Ordinal)));
+        await kit.WaitUntilAsync("both nodes name the clock", () =>
+            nodes.All(static n => n.Status.StateReason.Contains("its clock differs from this clock by ", StringComparison.Ordinal))
+        );
     }
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];
 
     private SwarmNode Start(
-        int number, string[] peers, INodeIdentityStore? identity = null, string secret = Secret, Action<SwarmNodeOptions>? configure = null)
+        int number,
+        string[] peers,
+        INodeIdentityStore? identity = null,
+        string secret = Secret,
+        Action<SwarmNodeOptions>? configure = null
+    )
     {
-        var options = new SwarmNodeOptions { Peers = peers, Secret = secret, Listen = $"10.0.0.{number}:4242" };
+        var options = new SwarmNodeOptions
+        {
+            Peers = peers,
+            Secret = secret,
+            Listen = $"10.0.0.{number}:4242",
+        };
         configure?.Invoke(options);
         SwarmNode node = _kit.Node(
             $"node-{number}",
@@ -193,7 +215,8 @@ public sealed class PeersTests : IAsyncDisposable
                 _calls.Enqueue((number, address));
                 return _isDivided && IsLow(address) != IsLow(options.Listen);
             }),
-            resolve: (_, _) => Task.FromResult(_dns));
+            resolve: (_, _) => Task.FromResult(_dns)
+        );
         _started.Add((node, node.StartAsync(TestContext.Current.CancellationToken)));
         return node;
 
@@ -202,8 +225,14 @@ public sealed class PeersTests : IAsyncDisposable
 
     private Task StartOf(SwarmNode node) => _started.Single(s => s.Node == node).Start;
 
-    private Task WaitsAsync(SwarmNode node, string words) => _kit.AdvanceUntilAsync(
-        Eventually.TrueAsync(() => node.Status.StateReason.Contains(words, StringComparison.Ordinal), () => node.Status.StateReason, words));
+    private Task WaitsAsync(SwarmNode node, string words) =>
+        _kit.AdvanceUntilAsync(
+            Eventually.TrueAsync(
+                () => node.Status.StateReason.Contains(words, StringComparison.Ordinal),
+                () => node.Status.StateReason,
+                words
+            )
+        );
 
     private async Task OneClusterAsync(params SwarmNode[] nodes)
     {
@@ -216,12 +245,16 @@ public sealed class PeersTests : IAsyncDisposable
     {
         public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(inner.CreateConnector(trust), isCut);
 
-        public Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken) =>
-            inner.ServeAsync(options, credentials, cancellationToken);
+        public Task<IAsyncDisposable> ServeAsync(
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        ) => inner.ServeAsync(options, credentials, cancellationToken);
 
         private sealed class Connector(IRpcConnector inner, Func<string, bool> isCut) : IRpcConnector
         {
-            public IRpcConnection Connect(string address, string serverName) => inner.Connect(isCut(address) ? "nowhere:1" : address, serverName);
+            public IRpcConnection Connect(string address, string serverName) =>
+                inner.Connect(isCut(address) ? "nowhere:1" : address, serverName);
         }
     }
 }

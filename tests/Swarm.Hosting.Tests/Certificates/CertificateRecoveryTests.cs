@@ -44,7 +44,9 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
 
         await _kit.JoinAsync(placeB, manager, placeA, NodeRole.Worker);
 
-        await _kit.WaitUntilAsync("the worker waits", () => _kit.Lines.Any(static l => l.Contains("already old", StringComparison.Ordinal)));
+        await _kit.WaitUntilAsync("the worker waits", () =>
+            _kit.Lines.Any(static l => l.Contains("already old", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -56,20 +58,29 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
         await _kit.WaitUntilAsync("the worker is ready", () => worker.Status.IsReady);
         await managers[2].StopAsync();
         await worker.StopAsync();
-        await _kit.WaitUntilAsync("a leader knows that they are off", () => GetState(managers[0])
-            .Count(static n => n.Status.State == NodeStatus.Types.State.Down) == 2);
+        await _kit.WaitUntilAsync("a leader knows that they are off", () =>
+            GetState(managers[0]).Count(static n => n.Status.State == NodeStatus.Types.State.Down) == 2
+        );
 
         ByteString root = await ChangeRootAsync(managers[0]);
-        await _kit.WaitUntilAsync("the others trust the new root", () => managers[..2].All(n => n.Credentials.Current!.RootPem.Equals(root)));
+        await _kit.WaitUntilAsync("the others trust the new root", () =>
+            managers[..2].All(n => n.Credentials.Current!.RootPem.Equals(root))
+        );
         SwarmNode manager = await _kit.StartAsync(places[2]);
         worker = await _kit.StartAsync(places[3]);
 
         SwarmNode[] all = [managers[0], managers[1], manager, worker];
-        await _kit.WaitUntilAsync("all nodes trust the new root", () => Array.TrueForAll(all, n => n.Credentials.Current!.RootPem.Equals(root)));
+        await _kit.WaitUntilAsync("all nodes trust the new root", () =>
+            Array.TrueForAll(all, n => n.Credentials.Current!.RootPem.Equals(root))
+        );
         await _kit.WaitUntilAsync("all nodes are ready", () => Array.TrueForAll(all, static n => n.Status.IsReady));
-        await _kit.WaitUntilAsync("the managers forget the former root", () => !Swarm.Manager.FormerRoots.Exist(managers[0].Manager!.Writer.Committed));
-        await _kit.WaitUntilAsync("all managers are reachable", () => managers[0].Manager!.ManagerStatuses.Members.Count(
-            static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable) == 3);
+        await _kit.WaitUntilAsync("the managers forget the former root", () =>
+            !Swarm.Manager.FormerRoots.Exist(managers[0].Manager!.Writer.Committed)
+        );
+        await _kit.WaitUntilAsync("all managers are reachable", () =>
+            managers[0].Manager!.ManagerStatuses.Members.Count(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable)
+            == 3
+        );
     }
 
     [Fact]
@@ -89,11 +100,16 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
             tx =>
             {
                 Node node = tx.Get<Node>(worker.NodeId)!;
-                tx.Update(node.WithCertificate(node.Certificate.WithStatus(new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate })));
+                tx.Update(
+                    node.WithCertificate(node.Certificate.WithStatus(new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate }))
+                );
             },
-            TestContext.Current.CancellationToken);
-        await _kit.WaitUntilAsync("the managers issued a new certificate", () => GetState(manager).Single(n => n.Id == worker.NodeId).Certificate
-            is { Status.State: IssuanceStatus.Types.State.Issued } issued && !issued.Certificate_.Equals(used));
+            TestContext.Current.CancellationToken
+        );
+        await _kit.WaitUntilAsync("the managers issued a new certificate", () =>
+            GetState(manager).Single(n => n.Id == worker.NodeId).Certificate is { Status.State: IssuanceStatus.Types.State.Issued } issued
+            && !issued.Certificate_.Equals(used)
+        );
 
         // The worker opens a new session with the certificate that it has.
         await worker.StopAsync();
@@ -101,14 +117,16 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
         await _kit.WaitUntilAsync("the worker is ready again", () => worker.Status.IsReady);
         await worker.StopAsync();
         Assert.Equal(used, worker.Credentials.Current!.Pair.CertificatePem);
-        await _kit.WaitUntilAsync("the manager knows that it is off", () => GetState(manager)
-            .Single(n => n.Id == worker.NodeId).Status.State == NodeStatus.Types.State.Down);
+        await _kit.WaitUntilAsync("the manager knows that it is off", () =>
+            GetState(manager).Single(n => n.Id == worker.NodeId).Status.State == NodeStatus.Types.State.Down
+        );
         ByteString root = await ChangeRootAsync(manager);
 
         isLosing = false;
         worker = await _kit.StartAsync(placeB);
-        await _kit.WaitUntilAsync(
-            "the worker trusts the new root", () => worker.Status.IsReady && worker.Credentials.Current!.RootPem.Equals(root));
+        await _kit.WaitUntilAsync("the worker trusts the new root", () =>
+            worker.Status.IsReady && worker.Credentials.Current!.RootPem.Equals(root)
+        );
     }
 
     [Fact]
@@ -134,7 +152,10 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         Cluster cluster = await manager.Client.Clusters.UpdateAsync(
-            manager.ClusterId, static spec => spec.CaConfig.ForceRotate++, cancellationToken: cancellationToken);
+            manager.ClusterId,
+            static spec => spec.CaConfig.ForceRotate++,
+            cancellationToken: cancellationToken
+        );
         var progress = new List<RootRotationProgress>();
         Cluster changed = await manager.Client.Clusters.WaitForRootAsync(cluster.Id, new Progress(progress.Add), cancellationToken);
         Assert.NotEmpty(progress);

@@ -25,7 +25,10 @@ public sealed class CertificateRenewerTests
         Assert.True(cluster.Loop.RunUntil(() => worker.Credentials.Current != before, Limit), "not renewed");
         Assert.Equal(before.NodeId, worker.NodeId);
         Assert.NotEqual(before.Pair.KeyPem, worker.Credentials.Current!.Pair.KeyPem);
-        Assert.True(cluster.Loop.RunUntil(() => StateOf(cluster, worker.NodeId) == IssuanceStatus.Types.State.Issued, Limit), "not known as issued");
+        Assert.True(
+            cluster.Loop.RunUntil(() => StateOf(cluster, worker.NodeId) == IssuanceStatus.Types.State.Issued, Limit),
+            "not known as issued"
+        );
         NodeCredentials after = worker.Credentials.Current!;
         cluster.Loop.RunFor(TimeSpan.FromMinutes(10));
         Assert.Same(after, worker.Credentials.Current);
@@ -64,7 +67,10 @@ public sealed class CertificateRenewerTests
 
         cluster.Network.Heal();
 
-        Assert.True(cluster.Loop.RunUntil(() => worker.Credentials.Current != before, TimeSpan.FromHours(2)), "not renewed after the partition");
+        Assert.True(
+            cluster.Loop.RunUntil(() => worker.Credentials.Current != before, TimeSpan.FromHours(2)),
+            "not renewed after the partition"
+        );
     }
 
     [Fact]
@@ -75,7 +81,9 @@ public sealed class CertificateRenewerTests
         NodeCredentials before = worker.Credentials.Current!;
         AskToRotate(cluster, worker.NodeId);
         Assert.True(
-            cluster.Loop.RunUntil(() => StateOf(cluster, worker.NodeId) != IssuanceStatus.Types.State.Rotate, Limit), "the renewal did not start");
+            cluster.Loop.RunUntil(() => StateOf(cluster, worker.NodeId) != IssuanceStatus.Types.State.Rotate, Limit),
+            "the renewal did not start"
+        );
         Assert.Equal(before.Pair.KeyPem, worker.Credentials.Current!.Pair.KeyPem);
 
         // The simulated certificates ignore text after the certificate. So this root is a new one with the same key.
@@ -87,15 +95,19 @@ public sealed class CertificateRenewerTests
         Assert.Equal(root, worker.Credentials.Current!.RootPem);
     }
 
-    private static void ChangeRoot(SimulatedCluster cluster, ByteString root) => cluster.Call(() => cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
-        "change the root",
-        transaction =>
-        {
-            Cluster stored = transaction.All<Cluster>().Single();
-            transaction.Update(stored.WithRootCa(stored.RootCa.WithCaCert(root)));
-            return static _ => true;
-        },
-        CancellationToken.None));
+    private static void ChangeRoot(SimulatedCluster cluster, ByteString root) =>
+        cluster.Call(() =>
+            cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
+                "change the root",
+                transaction =>
+                {
+                    Cluster stored = transaction.All<Cluster>().Single();
+                    transaction.Update(stored.WithRootCa(stored.RootCa.WithCaCert(root)));
+                    return static _ => true;
+                },
+                CancellationToken.None
+            )
+        );
 
     private static SimulatedCluster Start()
     {
@@ -104,25 +116,38 @@ public sealed class CertificateRenewerTests
         return cluster;
     }
 
-    private static IssuanceStatus.Types.State? StateOf(SimulatedCluster cluster, string id) => cluster.State.Get<Node>(id)?.Certificate?.Status?.State;
+    private static IssuanceStatus.Types.State? StateOf(SimulatedCluster cluster, string id) =>
+        cluster.State.Get<Node>(id)?.Certificate?.Status?.State;
 
-    private static void AskToRotate(SimulatedCluster cluster, string id) => cluster.Call(() => cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
-        "ask to rotate",
-        transaction =>
-        {
-            Node node = transaction.Get<Node>(id)!;
-            transaction.Update(node.WithCertificate(node.Certificate.WithStatus(new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate })));
-            return static _ => true;
-        },
-        CancellationToken.None));
+    private static void AskToRotate(SimulatedCluster cluster, string id) =>
+        cluster.Call(() =>
+            cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
+                "ask to rotate",
+                transaction =>
+                {
+                    Node node = transaction.Get<Node>(id)!;
+                    transaction.Update(
+                        node.WithCertificate(node.Certificate.WithStatus(new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate }))
+                    );
+                    return static _ => true;
+                },
+                CancellationToken.None
+            )
+        );
 
-    private static void SetExpiry(SimulatedCluster cluster, TimeSpan expiry) => cluster.Call(() => cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
-        "set expiry",
-        transaction =>
-        {
-            Cluster stored = transaction.All<Cluster>().Single();
-            transaction.Update(stored.WithSpec(stored.Spec.WithCaConfig(stored.Spec.CaConfig.WithNodeCertExpiry(Duration.FromTimeSpan(expiry)))));
-            return static _ => true;
-        },
-        CancellationToken.None));
+    private static void SetExpiry(SimulatedCluster cluster, TimeSpan expiry) =>
+        cluster.Call(() =>
+            cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
+                "set expiry",
+                transaction =>
+                {
+                    Cluster stored = transaction.All<Cluster>().Single();
+                    transaction.Update(
+                        stored.WithSpec(stored.Spec.WithCaConfig(stored.Spec.CaConfig.WithNodeCertExpiry(Duration.FromTimeSpan(expiry))))
+                    );
+                    return static _ => true;
+                },
+                CancellationToken.None
+            )
+        );
 }

@@ -27,14 +27,17 @@ public sealed class IdentityChangeTests
 
         foreach (NodeRole role in new[] { NodeRole.Manager, NodeRole.Worker })
         {
-            cluster.Call(() => cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
-                "change the role",
-                transaction =>
-                {
-                    transaction.Update(transaction.Get<Node>(id)!.WithRole(role));
-                    return static _ => true;
-                },
-                CancellationToken.None));
+            cluster.Call(() =>
+                cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
+                    "change the role",
+                    transaction =>
+                    {
+                        transaction.Update(transaction.Get<Node>(id)!.WithRole(role));
+                        return static _ => true;
+                    },
+                    CancellationToken.None
+                )
+            );
 
             Assert.True(cluster.Loop.RunUntil(() => worker.Role == role, TimeSpan.FromMinutes(5)), $"not renewed as {role}");
             Assert.Equal(id, worker.NodeId);
@@ -46,7 +49,8 @@ public sealed class IdentityChangeTests
     {
         ClusterCa ca = ClusterCa.Create(_issuer, Now);
         ByteString both = ByteString.CopyFromUtf8(
-            ca.CertificatePem.ToStringUtf8() + ClusterCa.Create(_issuer, Now).CertificatePem.ToStringUtf8());
+            ca.CertificatePem.ToStringUtf8() + ClusterCa.Create(_issuer, Now).CertificatePem.ToStringUtf8()
+        );
         (CertificateRenewer keeper, NodeCredentialsSource source, InMemoryNodeIdentityStore identity, List<int> renewed) = Keeper(ca);
         NodeCredentials before = source.Current!;
 
@@ -64,7 +68,9 @@ public sealed class IdentityChangeTests
     public void RootChanged_ToOneThatTheCertificateIsNotOf_OrToNone_IsNotTaken()
     {
         ClusterCa authority = ClusterCa.Create(_issuer, Now);
-        (CertificateRenewer keeper, NodeCredentialsSource source, InMemoryNodeIdentityStore identity, List<int> renewed) = Keeper(authority);
+        (CertificateRenewer keeper, NodeCredentialsSource source, InMemoryNodeIdentityStore identity, List<int> renewed) = Keeper(
+            authority
+        );
         NodeCredentials before = source.Current!;
 
         keeper.OnRootChanged(ClusterCa.Create(_issuer, Now).CertificatePem);
@@ -76,17 +82,32 @@ public sealed class IdentityChangeTests
         Assert.Empty(renewed);
     }
 
-    private (CertificateRenewer Keeper, NodeCredentialsSource Source, InMemoryNodeIdentityStore Identity, List<int> Renewed) Keeper(ClusterCa ca)
+    private (CertificateRenewer Keeper, NodeCredentialsSource Source, InMemoryNodeIdentityStore Identity, List<int> Renewed) Keeper(
+        ClusterCa ca
+    )
     {
         var time = new FakeTimeProvider(Now);
         var mailboxes = new ThreadPoolMailboxFactory(time);
         var source = new NodeCredentialsSource(ca.IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), Now));
         var identity = new InMemoryNodeIdentityStore();
         var renewed = new List<int>();
-        var transport = new InMemoryNodeTransport(new InMemoryNetwork().AddHost("node", mailboxes.Create("network")), mailboxes.Create("services"));
+        var transport = new InMemoryNodeTransport(
+            new InMemoryNetwork().AddHost("node", mailboxes.Create("network")),
+            mailboxes.Create("services")
+        );
         var keeper = new CertificateRenewer(
-            new NodeEnroller(transport, _issuer, time), source, identity, _issuer, mailboxes.Create("node"), new SeededRandom(1, 1), static () => ["manager:1"],
-            NullLogger.Instance) { Renewed = () => renewed.Add(1) };
+            new NodeEnroller(transport, _issuer, time),
+            source,
+            identity,
+            _issuer,
+            mailboxes.Create("node"),
+            new SeededRandom(1, 1),
+            static () => ["manager:1"],
+            NullLogger.Instance
+        )
+        {
+            Renewed = () => renewed.Add(1),
+        };
         return (keeper, source, identity, renewed);
     }
 }

@@ -10,7 +10,10 @@ public sealed class DiscoveryTests
 {
     [Fact]
     public async Task Static_GivesWhatItWasGiven() =>
-        Assert.Equal(["a:1", "[::1]:2"], await new StaticManagerDiscovery("a:1", "[::1]:2").GetManagersAsync(TestContext.Current.CancellationToken));
+        Assert.Equal(
+            ["a:1", "[::1]:2"],
+            await new StaticManagerDiscovery("a:1", "[::1]:2").GetManagersAsync(TestContext.Current.CancellationToken)
+        );
 
     [Theory]
     [InlineData("a")]
@@ -27,10 +30,19 @@ public sealed class DiscoveryTests
     [Fact]
     public async Task Dns_EachAddressIsAManager_InOneOrder()
     {
-        IPAddress[] answer = [IPAddress.Parse("10.0.0.2"), IPAddress.Parse("fd00::1"), IPAddress.Parse("10.0.0.1"), IPAddress.Parse("10.0.0.1")];
+        IPAddress[] answer =
+        [
+            IPAddress.Parse("10.0.0.2"),
+            IPAddress.Parse("fd00::1"),
+            IPAddress.Parse("10.0.0.1"),
+            IPAddress.Parse("10.0.0.1"),
+        ];
         var discovery = new DnsManagerDiscovery("managers", 4242, (name, _) => Task.FromResult(name == "managers" ? answer : []));
 
-        Assert.Equal(["10.0.0.1:4242", "10.0.0.2:4242", "[fd00::1]:4242"], await discovery.GetManagersAsync(TestContext.Current.CancellationToken));
+        Assert.Equal(
+            ["10.0.0.1:4242", "10.0.0.2:4242", "[fd00::1]:4242"],
+            await discovery.GetManagersAsync(TestContext.Current.CancellationToken)
+        );
     }
 
     [Theory]
@@ -38,7 +50,9 @@ public sealed class DiscoveryTests
     [InlineData(SocketError.NoData)]
     public async Task Dns_NameWithoutAddresses_HasNoManagers(SocketError error)
     {
-        var discovery = new DnsManagerDiscovery("managers", 4242, (_, _) => Task.FromException<IPAddress[]>(new SocketException((int)error)));
+        var discovery = new DnsManagerDiscovery("managers", 4242, (_, _) =>
+            Task.FromException<IPAddress[]>(new SocketException((int)error))
+        );
 
         Assert.Empty(await discovery.GetManagersAsync(TestContext.Current.CancellationToken));
     }
@@ -46,10 +60,13 @@ public sealed class DiscoveryTests
     [Fact]
     public async Task Dns_ResolverThatFails_IsUnavailable()
     {
-        var discovery = new DnsManagerDiscovery(
-            "managers", 4242, (_, _) => Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain)));
+        var discovery = new DnsManagerDiscovery("managers", 4242, (_, _) =>
+            Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain))
+        );
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => discovery.GetManagersAsync(TestContext.Current.CancellationToken).AsTask());
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            discovery.GetManagersAsync(TestContext.Current.CancellationToken).AsTask()
+        );
 
         Assert.Equal(SwarmErrorCode.Unavailable, e.Code);
     }

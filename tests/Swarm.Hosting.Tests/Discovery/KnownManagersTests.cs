@@ -13,16 +13,21 @@ public sealed class KnownManagersTests
         using var log = new NodeKit();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.AddProvider(log));
         var discovery = new UnreliableDiscovery();
-        var context = new NodeContext(new SwarmNodeOptions(), new SwarmNodeDependencies
-        {
-            Executors = [],
-            Identity = new InMemoryNodeIdentityStore(),
-            Tasks = new InMemoryTaskStateStore(),
-            Discovery = discovery,
-            Loggers = loggers,
-        });
+        var context = new NodeContext(
+            new SwarmNodeOptions(),
+            new SwarmNodeDependencies
+            {
+                Executors = [],
+                Identity = new InMemoryNodeIdentityStore(),
+                Tasks = new InMemoryTaskStateStore(),
+                Discovery = discovery,
+                Loggers = loggers,
+            }
+        );
         var managers = new KnownManagers(
-            context, new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity));
+            context,
+            new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity)
+        );
 
         foreach (string? problem in new[] { "timeout", "timeout", "closed", null, "closed" })
         {
@@ -37,10 +42,11 @@ public sealed class KnownManagersTests
     {
         public string? Problem { get; set; }
 
-        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => Problem switch
-        {
-            null => new([]),
-            var problem => throw new InvalidOperationException(problem),
-        };
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
+            Problem switch
+            {
+                null => new([]),
+                var problem => throw new InvalidOperationException(problem),
+            };
     }
 }

@@ -62,11 +62,12 @@ public sealed class RediscoveryTests : IDisposable
     {
         private int _calls;
 
-        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => ++_calls switch
-        {
-            1 => new([OldAddress]),
-            2 => throw new InvalidOperationException("the directory is closed"),
-            _ => new([NodeKit.ManagerAddress]),
-        };
+        public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
+            ++_calls switch
+            {
+                1 => new([OldAddress]),
+                2 => throw new InvalidOperationException("the directory is closed"),
+                _ => new([NodeKit.ManagerAddress]),
+            };
     }
 }

@@ -12,7 +12,12 @@ public sealed class ForwardedConnectionsTests : IAsyncDisposable
     private static readonly IPAddress Manager = IPAddress.Loopback;
     private static readonly IPAddress First = IPAddress.Parse("127.0.0.2");
     private static readonly IPAddress Second = IPAddress.Parse("127.0.0.3");
-    private readonly WorkerIntroductionOptions _options = new() { Port = TestPorts.Take(), MaxDuration = TestLimits.Hang, ConnectTimeout = TestLimits.Hang };
+    private readonly WorkerIntroductionOptions _options = new()
+    {
+        Port = TestPorts.Take(),
+        MaxDuration = TestLimits.Hang,
+        ConnectTimeout = TestLimits.Hang,
+    };
     private readonly CancellationTokenSource _stopping = new();
     private readonly TcpListener _listener;
     private readonly ForwardedConnections _connections;

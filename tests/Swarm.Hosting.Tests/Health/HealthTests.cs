@@ -26,22 +26,31 @@ public sealed class HealthTests : IDisposable
 
     private readonly TemporaryDirectory _temporary = new();
 
-    public static TheoryData<string, string, string> Cases => new()
-    {
-        { "well", "Healthy", "session with the manager at m:1" },
-        { "stopped", "Unhealthy", "the node is not running: Stopped" },
-        { "no session", "Unhealthy", "no session with a manager: refused" },
-        { "no leader", "Unhealthy", "the cluster has no leader" },
-        { "expired", "Unhealthy", "the node's certificate expired 00:01:00 ago: nobody answers" },
-        { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
-        { "less than a quarter left, renewals fail", "Degraded", "the node's certificate expires in 22.00:00:00 and could not be renewed: nobody answers" },
-        { "less than a quarter left, not tried yet", "Healthy", "session with the manager at m:1" },
-        { "one of three managers", "Degraded", "the node knows only 1 of 3 managers. Do not stop a manager now" },
-        { "replaces a manager", "Degraded", "this node has not yet replaced the manager that had its address. Do not stop a manager now" },
-        { "disk full", "Degraded", "the disk is full" },
-        { "executor unable", "Degraded", "executor docker: the engine does not answer" },
-        { "executor unable and no leader", "Unhealthy", "the cluster has no leader; executor docker: the engine does not answer" },
-    };
+    public static TheoryData<string, string, string> Cases =>
+        new()
+        {
+            { "well", "Healthy", "session with the manager at m:1" },
+            { "stopped", "Unhealthy", "the node is not running: Stopped" },
+            { "no session", "Unhealthy", "no session with a manager: refused" },
+            { "no leader", "Unhealthy", "the cluster has no leader" },
+            { "expired", "Unhealthy", "the node's certificate expired 00:01:00 ago: nobody answers" },
+            { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
+            {
+                "less than a quarter left, renewals fail",
+                "Degraded",
+                "the node's certificate expires in 22.00:00:00 and could not be renewed: nobody answers"
+            },
+            { "less than a quarter left, not tried yet", "Healthy", "session with the manager at m:1" },
+            { "one of three managers", "Degraded", "the node knows only 1 of 3 managers. Do not stop a manager now" },
+            {
+                "replaces a manager",
+                "Degraded",
+                "this node has not yet replaced the manager that had its address. Do not stop a manager now"
+            },
+            { "disk full", "Degraded", "the disk is full" },
+            { "executor unable", "Degraded", "executor docker: the engine does not answer" },
+            { "executor unable and no leader", "Unhealthy", "the cluster has no leader; executor docker: the engine does not answer" },
+        };
 
     public void Dispose() => _temporary.Dispose();
 
@@ -49,20 +58,43 @@ public sealed class HealthTests : IDisposable
     [MemberData(nameof(Cases))]
     public void Check_SaysHowTheNodeIsAndWhatIsWrong(string what, string health, string description)
     {
-        var unable = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["docker"] = "the engine does not answer", ["inproc"] = "" };
+        var unable = new SortedDictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["docker"] = "the engine does not answer",
+            ["inproc"] = "",
+        };
         SwarmNodeStatus status = what switch
         {
             "stopped" => Well with { Phase = SwarmNodePhase.Stopped },
             "no session" => Well with { SessionManager = "", Problem = "refused" },
             "no leader" => Well with { HasLeader = false },
             "expired" => Well with { CertificateRemaining = TimeSpan.FromMinutes(-1), CertificateProblem = "nobody answers" },
-            "a quarter left, renewals fail" => Well with { CertificateRemaining = TimeSpan.FromDays(22.5), CertificateProblem = "nobody answers" },
-            "less than a quarter left, renewals fail" => Well with { CertificateRemaining = TimeSpan.FromDays(22), CertificateProblem = "nobody answers" },
+            "a quarter left, renewals fail" => Well with
+            {
+                CertificateRemaining = TimeSpan.FromDays(22.5),
+                CertificateProblem = "nobody answers",
+            },
+            "less than a quarter left, renewals fail" => Well with
+            {
+                CertificateRemaining = TimeSpan.FromDays(22),
+                CertificateProblem = "nobody answers",
+            },
             "less than a quarter left, not tried yet" => Well with { CertificateRemaining = TimeSpan.FromDays(22) },
-            "one of three managers" => Well with { ExpectedManagers = 3, Managers = new Dictionary<string, string> { ["a"] = "m:1" } },
+            "one of three managers" => Well with
+            {
+                ExpectedManagers = 3,
+                Managers = new Dictionary<string, string> { ["a"] = "m:1" },
+            },
             "replaces a manager" => Well with
             {
-                ExpectedManagers = 3, OwnAddress = "m:2", Managers = new Dictionary<string, string> { ["a"] = "m:1", ["b"] = "m:2", ["c"] = "m:3" },
+                ExpectedManagers = 3,
+                OwnAddress = "m:2",
+                Managers = new Dictionary<string, string>
+                {
+                    ["a"] = "m:1",
+                    ["b"] = "m:2",
+                    ["c"] = "m:3",
+                },
             },
             "disk full" => Well with { AgentProblem = "the disk is full" },
             "executor unable" => Well with { Executors = unable },
@@ -83,7 +115,10 @@ public sealed class HealthTests : IDisposable
     public async Task Executor_ThatDoesNotAnswer_DegradesTheNodeWithItsWords_UntilItDoes()
     {
         using var kit = new NodeKit();
-        var sick = new SickExecutor(new InProcessExecutor(new ThreadPoolMailboxFactory(kit.Time))) { Problem = "the engine does not answer" };
+        var sick = new SickExecutor(new InProcessExecutor(new ThreadPoolMailboxFactory(kit.Time)))
+        {
+            Problem = "the engine does not answer",
+        };
         await using SwarmNode node = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager(), executors: [sick]);
         await node.StartAsync(TestContext.Current.CancellationToken);
         await Eventually.TrueAsync(() => node.Status.IsReady);
@@ -107,7 +142,11 @@ public sealed class HealthTests : IDisposable
         SwarmNodeStatus status = node.Status;
 
         Assert.Equal(SwarmDefaults.NodeCertificateExpiry.TotalDays, status.CertificateRemaining!.Value.TotalDays, 0.1);
-        Assert.InRange(status.CertificateLifetime, status.CertificateRemaining.Value, status.CertificateRemaining.Value + TimeSpan.FromDays(1));
+        Assert.InRange(
+            status.CertificateLifetime,
+            status.CertificateRemaining.Value,
+            status.CertificateRemaining.Value + TimeSpan.FromDays(1)
+        );
         Assert.Equal("", status.CertificateProblem);
     }
 
@@ -133,23 +172,30 @@ public sealed class HealthTests : IDisposable
                 }
             },
         };
-        meters.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
-            values.Add((instrument.Name, value, tags.Length > 0 ? (string)tags[0].Value! : "")));
+        meters.SetMeasurementEventCallback<long>(
+            (instrument, value, tags, _) => values.Add((instrument.Name, value, tags.Length > 0 ? (string)tags[0].Value! : ""))
+        );
         meters.Start();
         const string name = "listened";
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = _temporary.At("state");
-            o.Listen = AddSwarmNodeTests.FreeAddress();
-        }).UseInProcessExecutor(work => work.Register("work", static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop)))
-            .DeclareService(new ServiceSpec
+        builder
+            .Services.AddSwarmNode(o =>
             {
-                Annotations = new Annotations { Name = name },
-                Task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "work" }) },
-                Replicated = new ReplicatedService { Replicas = 1 },
-            });
+                o.StateDirectory = _temporary.At("state");
+                o.Listen = AddSwarmNodeTests.FreeAddress();
+            })
+            .UseInProcessExecutor(work =>
+                work.Register("work", static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop))
+            )
+            .DeclareService(
+                new ServiceSpec
+                {
+                    Annotations = new Annotations { Name = name },
+                    Task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "work" }) },
+                    Replicated = new ReplicatedService { Replicas = 1 },
+                }
+            );
         using IHost host = builder.Build();
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
@@ -159,8 +205,9 @@ public sealed class HealthTests : IDisposable
 
         Assert.Contains(activities, a => a.OperationName == "swarm.node.start" && (string?)a.GetTagItem("swarm.node.id") == id);
         Assert.Contains(activities, a => a.OperationName == "swarm.node.stop" && (string?)a.GetTagItem("swarm.node.id") == id);
-        Assert.Contains(activities, a => a.OperationName == "swarm.task.run"
-            && ((string?)a.GetTagItem("swarm.task.name"))!.StartsWith(name, StringComparison.Ordinal));
+        Assert.Contains(activities, a =>
+            a.OperationName == "swarm.task.run" && ((string?)a.GetTagItem("swarm.task.name"))!.StartsWith(name, StringComparison.Ordinal)
+        );
         Assert.Contains(values, v => v is { Name: "swarm.inproc.tasks.running", Value: 1 });
         Assert.Contains(values, v => v is { Name: "swarm.inproc.tasks.running", Value: -1 });
         Assert.Contains(values, v => v is { Name: "swarm.inproc.tasks.ended", Value: 1, Outcome: "stopped" });
@@ -181,15 +228,18 @@ public sealed class HealthTests : IDisposable
 
         public string RuntimeName => inner.RuntimeName;
 
-        public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Problem.Length > 0
-            ? Task.FromException<NodeDescription>(new SwarmException(SwarmErrorCode.Unavailable, Problem))
-            : inner.DescribeAsync(cancellationToken);
+        public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) =>
+            Problem.Length > 0
+                ? Task.FromException<NodeDescription>(new SwarmException(SwarmErrorCode.Unavailable, Problem))
+                : inner.DescribeAsync(cancellationToken);
 
-        public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => inner.ConfigureAsync(node, cancellationToken);
+        public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) =>
+            inner.ConfigureAsync(node, cancellationToken);
 
         public bool CanRun(ClusterTask task) => inner.CanRun(task);
 
-        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
+        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) =>
+            inner.CreateController(task, dependencies);
 
         public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
             inner.SetNetworkBootstrapKeysAsync(keys, cancellationToken);

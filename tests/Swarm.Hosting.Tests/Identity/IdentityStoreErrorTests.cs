@@ -29,7 +29,8 @@ public sealed class IdentityStoreErrorTests
                 var rotate = new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate };
                 tx.Update(node.WithCertificate(node.Certificate.WithStatus(rotate)));
             },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Credentials.Current != before));
 
         Assert.Contains(kit.Lines, static l => l.Contains("the vault is closed", StringComparison.Ordinal));

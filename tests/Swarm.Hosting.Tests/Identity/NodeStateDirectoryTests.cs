@@ -17,8 +17,13 @@ public sealed class NodeStateDirectoryTests : IDisposable
 
         // Tasks that run as another user have their own subdirectories.
         Assert.Equal(
-            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute,
-            File.GetUnixFileMode(state.Path));
+            UnixFileMode.UserRead
+                | UnixFileMode.UserWrite
+                | UnixFileMode.UserExecute
+                | UnixFileMode.GroupExecute
+                | UnixFileMode.OtherExecute,
+            File.GetUnixFileMode(state.Path)
+        );
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(state.File("lock")));
     }
 

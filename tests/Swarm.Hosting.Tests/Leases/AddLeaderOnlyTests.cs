@@ -30,10 +30,16 @@ public sealed class AddLeaderOnlyTests : IDisposable
     }
 
     [Fact]
-    public async Task Work_ThatFails_IsLogged() => await _host.RunAsync(
-        static node => node.AddLeaderOnly<Unreliable>(),
-        _ => Eventually.TrueAsync(() => _host.Lines.Any(
-            static l => l.Contains("Unreliable failed", StringComparison.Ordinal) && l.Contains("no paper", StringComparison.Ordinal))));
+    public async Task Work_ThatFails_IsLogged() =>
+        await _host.RunAsync(
+            static node => node.AddLeaderOnly<Unreliable>(),
+            _ =>
+                Eventually.TrueAsync(() =>
+                    _host.Lines.Any(static l =>
+                        l.Contains("Unreliable failed", StringComparison.Ordinal) && l.Contains("no paper", StringComparison.Ordinal)
+                    )
+                )
+        );
 
     [Fact]
     public void SameName_Twice_IsRejected()

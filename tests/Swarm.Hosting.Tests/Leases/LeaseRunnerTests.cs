@@ -46,7 +46,8 @@ public sealed class LeaseRunnerTests
             static (_, _) => throw new InvalidOperationException("the work must not run"),
             host,
             "program1",
-            log);
+            log
+        );
         runner.Start();
         loop.RunFor(TimeSpan.FromMinutes(1));
         return log;

@@ -118,7 +118,8 @@ internal sealed class LeaseWorld
             mailboxes,
             $"program {_programs++}",
             NullLogger.Instance,
-            node == LastNode ? new LeaseTimes(LeaseRules.Duration) : LeaseTimes.Default);
+            node == LastNode ? new LeaseTimes(LeaseRules.Duration) : LeaseTimes.Default
+        );
         runner.Start();
     }
 

@@ -165,5 +165,8 @@ public sealed class FailoverTests
     }
 
     private static void AssertNothingIsReplaced(FailoverWorld world) =>
-        Assert.Equal((2 * world.Nodes.Count, 2 * world.Nodes.Count, 1), (world.Workload.Running.Count, world.Workload.Started, world.Terms));
+        Assert.Equal(
+            (2 * world.Nodes.Count, 2 * world.Nodes.Count, 1),
+            (world.Workload.Running.Count, world.Workload.Started, world.Terms)
+        );
 }

@@ -125,19 +125,29 @@ internal sealed class FailoverWorld
         Workload.RegisterOn(executor, node.Name);
         string join = token.Length > 0 ? Nodes[0].Place.Address : "";
         node.Node = new SwarmNode(
-            new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, JoinAddress = join, JoinToken = token },
+            new SwarmNodeOptions
+            {
+                Hostname = node.Name,
+                Listen = node.Place.Address,
+                JoinAddress = join,
+                JoinToken = token,
+            },
             new SwarmNodeDependencies
             {
                 Executors = [executor],
                 Identity = node.Place.Identity,
                 Tasks = new InMemoryTaskStateStore(),
-                Transport = new InMemoryNodeTransport(_connections.AddHost(node.Name, mailboxes.Create("network")), mailboxes.Create("services")),
+                Transport = new InMemoryNodeTransport(
+                    _connections.AddHost(node.Name, mailboxes.Create("network")),
+                    mailboxes.Create("services")
+                ),
                 Issuer = _issuer,
                 Mailboxes = mailboxes,
                 Ids = new SeededIdGenerator(_random.Fork()),
                 Seed = _random.NextUInt64(),
                 ManagerState = node.Place.State,
-            });
+            }
+        );
         Loop.Run(_operator, () => node.Node.StartAsync(), Limit);
     }
 

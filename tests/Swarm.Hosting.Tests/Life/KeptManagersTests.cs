@@ -57,7 +57,9 @@ public sealed class KeptManagersTests
         string former = node.Id;
 
         cluster.JoinAsWorkerAfterLoss(node);
-        TimeSpan time = cluster.RunUntil(() => node.Command.IsCompleted && node.Node.Manager?.Writer.Committed is { } state && state.Get<Node>(former) is null);
+        TimeSpan time = cluster.RunUntil(() =>
+            node.Command.IsCompleted && node.Node.Manager?.Writer.Committed is { } state && state.Get<Node>(former) is null
+        );
 
         Assert.InRange(time, TimeSpan.Zero, TimeSpan.FromMinutes(1));
         node.Role = NodeRole.Manager;
@@ -89,8 +91,9 @@ public sealed class KeptManagersTests
         }
 
         cluster.CreateCluster();
-        TimeSpan time = cluster.RunUntil(
-            () => cluster.Nodes.All(static n => n.Command.IsCompleted) && cluster.Nodes.Count(static n => n.Node.Manager is not null) == 3);
+        TimeSpan time = cluster.RunUntil(() =>
+            cluster.Nodes.All(static n => n.Command.IsCompleted) && cluster.Nodes.Count(static n => n.Node.Manager is not null) == 3
+        );
         Assert.InRange(time, TimeSpan.Zero, TimeSpan.FromSeconds(10));
         foreach (SimulatedNode node in cluster.Nodes)
         {

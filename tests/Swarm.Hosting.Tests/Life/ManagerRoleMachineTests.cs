@@ -45,12 +45,14 @@ public sealed class ManagerRoleMachineTests
     [Fact]
     public void LogUnusable_DoesNotStart_UntilTheNodeWasAWorker()
     {
-        foreach (Exception failure in new Exception[]
-        {
-            new RaftStateException("the log lost entries"),
-            new LogCorruptedException("/raft/1.log", 0, "a record is damaged"),
-            new SwarmException(SwarmErrorCode.Unavailable, "the log failed", new RaftStateException("the log lost entries")),
-        })
+        foreach (
+            Exception failure in new Exception[]
+            {
+                new RaftStateException("the log lost entries"),
+                new LogCorruptedException("/raft/1.log", 0, "a record is damaged"),
+                new SwarmException(SwarmErrorCode.Unavailable, "the log failed", new RaftStateException("the log lost entries")),
+            }
+        )
         {
             Assert.Null(FailLog(failure));
             _now += TimeSpan.FromDays(1);
@@ -70,7 +72,8 @@ public sealed class ManagerRoleMachineTests
         Assert.Equal([new NodeLifeOutput.DeleteManagerData()], Step(new NodeLifeInput.ManagerStopped()));
         Assert.Equal(
             [new NodeLifeOutput.ManagerEnded(IsWorker: false), new NodeLifeOutput.RenewCertificate()],
-            Step(new NodeLifeInput.ManagerDataDeleted()));
+            Step(new NodeLifeInput.ManagerDataDeleted())
+        );
         Assert.Equal(_now + ManagerRoleMachine.RoleWait, _machine.NextDue);
 
         Assert.Empty(Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker)));

@@ -35,7 +35,9 @@ public sealed class NodeLifeMachineTests
     {
         Step<NodeLifeOutput.LoadIdentity>(new NodeLifeInput.Enter(EntryKind.None));
         IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(
-            new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
+            new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true),
+            _now
+        );
         Assert.Equal([new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager(), new NodeLifeOutput.StartAgent()], outputs);
 
         Assert.Empty(_machine.Step(new NodeLifeInput.AgentStarted(), _now));
@@ -55,7 +57,8 @@ public sealed class NodeLifeMachineTests
 
         Assert.Equal(
             [new NodeLifeOutput.CancelManagerStart(), new NodeLifeOutput.CallEnded(UserCall.Enter, null)],
-            _machine.Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker), _now));
+            _machine.Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker), _now)
+        );
         Step<NodeLifeOutput.DeleteManagerData>(new NodeLifeInput.ManagerFailed(new OperationCanceledException(), KnowsOthers: true));
 
         Assert.Equal([new NodeLifeOutput.ManagerEnded(IsWorker: true)], _machine.Step(new NodeLifeInput.ManagerDataDeleted(), _now));
@@ -70,11 +73,13 @@ public sealed class NodeLifeMachineTests
         Assert.Equal(SwarmNodeState.Joining, _machine.State);
         Assert.Equal(
             [new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager()],
-            _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Manager), _now));
+            _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Manager), _now)
+        );
 
         Assert.Equal(
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.DeleteIdentity(), new NodeLifeOutput.Close(DeletesState: false)],
-            _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now));
+            _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now)
+        );
         Assert.Same(Rejected, EndCall(UserCall.Enter, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.NoCluster, true), (_machine.State, _machine.CanEnter));
     }
@@ -93,7 +98,8 @@ public sealed class NodeLifeMachineTests
                 new NodeLifeOutput.ManagerFailed(Rejected, TimeSpan.FromSeconds(1), WasRunning: false),
                 new NodeLifeOutput.CallEnded(UserCall.Enter, null),
             ],
-            outputs);
+            outputs
+        );
         _now += TimeSpan.FromSeconds(1);
         Step<NodeLifeOutput.StartManager>(new NodeLifeInput.Ticked());
     }
@@ -106,7 +112,8 @@ public sealed class NodeLifeMachineTests
 
         Assert.Equal(
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.StopAgent(EndTasks: false)],
-            _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now));
+            _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now)
+        );
         Step<NodeLifeOutput.Close>(new NodeLifeInput.AgentStopped());
         EndCall(UserCall.Enter, new NodeLifeInput.Closed());
         Assert.Equal(SwarmNodeState.Failed, _machine.State);
@@ -125,7 +132,8 @@ public sealed class NodeLifeMachineTests
         Assert.IsType<SwarmException>(EndCall(UserCall.Leave, new NodeLifeInput.Leave(Force: false)).Error);
         Assert.Equal(
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.Close(DeletesState: true)],
-            _machine.Step(new NodeLifeInput.Leave(Force: true), _now));
+            _machine.Step(new NodeLifeInput.Leave(Force: true), _now)
+        );
         Assert.Null(EndCall(UserCall.Leave, new NodeLifeInput.Closed()).Error);
         Assert.Equal(SwarmNodeState.NoCluster, _machine.State);
     }
@@ -154,7 +162,9 @@ public sealed class NodeLifeMachineTests
         _machine.Step(new NodeLifeInput.ManagerStarted(), _now);
 
         Assert.Equal(
-            [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.StopAgent(EndTasks: false)], _machine.Step(new NodeLifeInput.Pause(), _now));
+            [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.StopAgent(EndTasks: false)],
+            _machine.Step(new NodeLifeInput.Pause(), _now)
+        );
         Assert.Empty(_machine.Step(new NodeLifeInput.Pause(), _now));
         Step<NodeLifeOutput.StopManager>(new NodeLifeInput.AgentStopped());
         Assert.False(Step<NodeLifeOutput.Close>(new NodeLifeInput.ManagerStopped()).DeletesState);
@@ -199,7 +209,8 @@ public sealed class NodeLifeMachineTests
         IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(new NodeLifeInput.ManagerDataDeleted(), _now);
         Assert.Equal(
             [new NodeLifeOutput.ManagerEnded(true), new NodeLifeOutput.CancelAll(), new NodeLifeOutput.StopAgent(EndTasks: true)],
-            outputs);
+            outputs
+        );
         Assert.Equal(new NodeLifeOutput.Close(DeletesState: true), Step<NodeLifeOutput.Close>(new NodeLifeInput.AgentStopped()));
     }
 
@@ -213,7 +224,8 @@ public sealed class NodeLifeMachineTests
 
         Assert.Equal(
             [new NodeLifeOutput.ManagerFailed(full, TimeSpan.FromSeconds(1), WasRunning: true), new NodeLifeOutput.StopManager()],
-            _machine.Step(new NodeLifeInput.ManagerLogFailed(full), _now));
+            _machine.Step(new NodeLifeInput.ManagerLogFailed(full), _now)
+        );
         Assert.Empty(_machine.Step(new NodeLifeInput.ManagerStopped(), _now));
         Assert.Equal(_now + TimeSpan.FromSeconds(1), _machine.NextDue);
         _now += TimeSpan.FromSeconds(1);

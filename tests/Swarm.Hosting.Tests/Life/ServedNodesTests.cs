@@ -98,14 +98,19 @@ public sealed class ServedNodesTests
     private static (SimulatedNode Worker, SimulatedNode Follower) FindWorkerOfAFollower(SimulatedManagers cluster) =>
         cluster.Nodes.Skip(3).Select(n => (n, Manager: ManagerOf(cluster, n))).First(pair => pair.Manager != cluster.Leader);
 
-    private static Node Stored(SimulatedManagers cluster, SimulatedNode node) => cluster.Leader!.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!;
+    private static Node Stored(SimulatedManagers cluster, SimulatedNode node) =>
+        cluster.Leader!.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!;
 
     private static string[] SessionsOf(SimulatedManagers cluster, SimulatedNode node) =>
-    [
-        .. cluster.History.Split('\n')
-            .Where(line => line.Contains($" {node.Name}: ", StringComparison.Ordinal) && line.Contains(Opened, StringComparison.Ordinal)),
-    ];
+        [
+            .. cluster
+                .History.Split('\n')
+                .Where(line =>
+                    line.Contains($" {node.Name}: ", StringComparison.Ordinal) && line.Contains(Opened, StringComparison.Ordinal)
+                ),
+        ];
 
     private static SimulatedNode ManagerOf(SimulatedManagers cluster, SimulatedNode node) =>
-        cluster.Nodes.FirstOrDefault(m => SessionsOf(cluster, node)[^1].Contains(Opened + m.Place.Address, StringComparison.Ordinal)) ?? node;
+        cluster.Nodes.FirstOrDefault(m => SessionsOf(cluster, node)[^1].Contains(Opened + m.Place.Address, StringComparison.Ordinal))
+        ?? node;
 }

@@ -31,8 +31,9 @@ public sealed class SeveralClustersTests : IAsyncDisposable
 
         Assert.Equal((SwarmNodeState.Manager, a.ClusterId), (b.Status.State, b.ClusterId));
         Assert.NotEqual(before, b.NodeId);
-        await _kit.WaitUntilAsync(
-            "both know each other", () => ManagerKit.MemberOf(b, a) is not null && ManagerKit.MemberOf(a, b) is not null);
+        await _kit.WaitUntilAsync("both know each other", () =>
+            ManagerKit.MemberOf(b, a) is not null && ManagerKit.MemberOf(a, b) is not null
+        );
     }
 
     [Fact]

@@ -13,7 +13,14 @@ namespace Swarm.Hosting.Tests.Life;
 /// <param name="Address">The new address of a node that moves.</param>
 /// <param name="Pause">The simulated time until the next action.</param>
 internal sealed record SimulatedAction(
-    SimulatedActionKind Kind, int Node, int Other, NodeRole Role, bool IsNoticed, string Address, TimeSpan Pause)
+    SimulatedActionKind Kind,
+    int Node,
+    int Other,
+    NodeRole Role,
+    bool IsNoticed,
+    string Address,
+    TimeSpan Pause
+)
 {
     private const ulong LossStream = 1;
     private const int ActionsPerLoss = 6;
@@ -21,14 +28,23 @@ internal sealed record SimulatedAction(
     // Promotions are more frequent than demotions and removals. Otherwise the cluster would often have only one manager.
     private static readonly SimulatedActionKind[] Kinds =
     [
-        SimulatedActionKind.Promote, SimulatedActionKind.Promote, SimulatedActionKind.Promote, SimulatedActionKind.Promote,
-        SimulatedActionKind.Demote, SimulatedActionKind.Demote,
-        SimulatedActionKind.Restart, SimulatedActionKind.Restart,
-        SimulatedActionKind.ChangeAddress, SimulatedActionKind.ChangeAddress,
+        SimulatedActionKind.Promote,
+        SimulatedActionKind.Promote,
+        SimulatedActionKind.Promote,
+        SimulatedActionKind.Promote,
+        SimulatedActionKind.Demote,
+        SimulatedActionKind.Demote,
+        SimulatedActionKind.Restart,
+        SimulatedActionKind.Restart,
+        SimulatedActionKind.ChangeAddress,
+        SimulatedActionKind.ChangeAddress,
         SimulatedActionKind.TurnOff,
-        SimulatedActionKind.Isolate, SimulatedActionKind.Cut,
-        SimulatedActionKind.Heal, SimulatedActionKind.Heal,
-        SimulatedActionKind.JoinAgain, SimulatedActionKind.Remove,
+        SimulatedActionKind.Isolate,
+        SimulatedActionKind.Cut,
+        SimulatedActionKind.Heal,
+        SimulatedActionKind.Heal,
+        SimulatedActionKind.JoinAgain,
+        SimulatedActionKind.Remove,
     ];
 
     /// <summary>Creates random actions. The same seed gives the same actions.</summary>
@@ -40,22 +56,33 @@ internal sealed record SimulatedAction(
     {
         var random = new SeededRandom(seed);
         var losses = new SeededRandom(seed, LossStream);
-        return [.. Enumerable.Range(1, count).Select(number =>
-        {
-            SimulatedAction action = Create(random, nodes, number);
-            return losesDirectories && losses.Next(ActionsPerLoss) == 0 ? action with { Kind = SimulatedActionKind.LoseDirectory } : action;
-        })];
+        return
+        [
+            .. Enumerable
+                .Range(1, count)
+                .Select(number =>
+                {
+                    SimulatedAction action = Create(random, nodes, number);
+                    return losesDirectories && losses.Next(ActionsPerLoss) == 0
+                        ? action with
+                        {
+                            Kind = SimulatedActionKind.LoseDirectory,
+                        }
+                        : action;
+                }),
+        ];
     }
 
     /// <inheritdoc/>
-    public override string ToString() => Kind switch
-    {
-        SimulatedActionKind.ChangeAddress => $"{Kind} node-{Node + 1} to {Address}",
-        SimulatedActionKind.Cut => $"{Kind} node-{Node + 1} from node-{Other + 1}",
-        SimulatedActionKind.Heal => $"{Kind}",
-        SimulatedActionKind.JoinAgain => $"{Kind} node-{Node + 1} as {Role}",
-        _ => $"{Kind} node-{Node + 1}",
-    };
+    public override string ToString() =>
+        Kind switch
+        {
+            SimulatedActionKind.ChangeAddress => $"{Kind} node-{Node + 1} to {Address}",
+            SimulatedActionKind.Cut => $"{Kind} node-{Node + 1} from node-{Other + 1}",
+            SimulatedActionKind.Heal => $"{Kind}",
+            SimulatedActionKind.JoinAgain => $"{Kind} node-{Node + 1} as {Role}",
+            _ => $"{Kind} node-{Node + 1}",
+        };
 
     // Draws all numbers for each action. So a change of one kind of action does not change the other actions.
     private static SimulatedAction Create(SeededRandom random, int nodes, int number)
@@ -69,6 +96,13 @@ internal sealed record SimulatedAction(
         // Many faults need two actions at almost the same time.
         TimeSpan longest = random.Next(3) == 0 ? TimeSpan.FromMilliseconds(200) : TimeSpan.FromSeconds(10);
         return new SimulatedAction(
-            kind, node, other, role, isNoticed, $"10.1.0.{number}:4242", random.NextTimeSpan(TimeSpan.Zero, longest));
+            kind,
+            node,
+            other,
+            role,
+            isNoticed,
+            $"10.1.0.{number}:4242",
+            random.NextTimeSpan(TimeSpan.Zero, longest)
+        );
     }
 }

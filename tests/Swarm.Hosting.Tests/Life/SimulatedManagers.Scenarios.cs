@@ -35,8 +35,10 @@ internal sealed partial class SimulatedManagers
             {
                 if (ManagerKit.MemberOf(node.Node, Leader!.Node) is { } member)
                 {
-                    (RaftMemberStatus.Types.Reachability, bool IsVoter) now =
-                        (member.Reachability, Leader.Node.Consensus!.Node.Members.Voters.Contains(member.RaftId));
+                    (RaftMemberStatus.Types.Reachability, bool IsVoter) now = (
+                        member.Reachability,
+                        Leader.Node.Consensus!.Node.Members.Voters.Contains(member.RaftId)
+                    );
                     if (seen.Count == 0 || seen[^1] != now)
                     {
                         seen.Add(now);
@@ -47,7 +49,8 @@ internal sealed partial class SimulatedManagers
 
                 return false;
             },
-            Limit);
+            Limit
+        );
         return seen;
     }
 
@@ -58,7 +61,9 @@ internal sealed partial class SimulatedManagers
         DateTimeOffset start = _loop.Now;
         while (!condition())
         {
-            _loop.RunFor(_loop.Now - start < Limit ? CheckInterval / 10 : throw new TimeoutException($"the condition stays false\n{History}"));
+            _loop.RunFor(
+                _loop.Now - start < Limit ? CheckInterval / 10 : throw new TimeoutException($"the condition stays false\n{History}")
+            );
         }
 
         return _loop.Now - start;
@@ -120,8 +125,7 @@ internal sealed partial class SimulatedManagers
             // The restart causes an election. Each of the two running managers can win it.
             Restart(other, isNoticed: true);
             _loop.RunUntil(() => Leader is not null && HasAddressOf(other, moved), Limit);
-        }
-        while (Leader != moved);
+        } while (Leader != moved);
 
         DateTimeOffset start = _loop.Now;
         Start(off);

@@ -100,7 +100,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
                 await first.Started;
                 await first.Node.CreateClusterAsync();
             },
-            Limit);
+            Limit
+        );
         (first.Role, first.Id) = (NodeRole.Manager, first.Node.NodeId);
         foreach (SimulatedNode node in Nodes.Skip(1))
         {
@@ -155,8 +156,16 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         }
 
         // The operator counts each command after a manager has accepted it.
-        if (action.Kind is not (SimulatedActionKind.Promote or SimulatedActionKind.Demote
-            or SimulatedActionKind.JoinAgain or SimulatedActionKind.Remove or SimulatedActionKind.LoseDirectory))
+        if (
+            action.Kind
+            is not (
+                SimulatedActionKind.Promote
+                or SimulatedActionKind.Demote
+                or SimulatedActionKind.JoinAgain
+                or SimulatedActionKind.Remove
+                or SimulatedActionKind.LoseDirectory
+            )
+        )
         {
             CountEffect(action.Kind);
         }
@@ -249,22 +258,33 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     }
 
     // In half of the clusters, new managers receive a snapshot, because the other managers no longer have all entries.
-    private ManagerConsensusOptions CreateConsensusOptions() => new()
-    {
-        Node = RaftOptions?.Invoke() ?? (_loop.Seed % 2 == 0 ? new RaftNodeOptions() : new RaftNodeOptions { SnapshotBytes = 8 * 1024, KeepBytes = 1024 }),
-    };
+    private ManagerConsensusOptions CreateConsensusOptions() =>
+        new()
+        {
+            Node = RaftOptions?.Invoke()
+                ?? (_loop.Seed % 2 == 0 ? new RaftNodeOptions() : new RaftNodeOptions { SnapshotBytes = 8 * 1024, KeepBytes = 1024 }),
+        };
 
     // Most members of each group that a manager knows must keep their directories. While a command changes the group, this is uncertain.
     private bool CanLoseDirectory(SimulatedNode node)
     {
         int managers = Nodes.Count(static n => n.Role == NodeRole.Manager && !n.IsRemoved);
         ulong own = node.Node.Consensus?.RaftId ?? 0;
-        return node.Id.Length > 0 && !node.IsRemoved && Leader is not null
+        return node.Id.Length > 0
+            && !node.IsRemoved
+            && Leader is not null
             && Nodes.All(static n => n.Command.IsCompleted && n.Place.State.HasState == n.Node.Consensus is not null)
-            && Nodes.Select(static n => n.Node.Consensus?.Node.Members).OfType<ConfState>().All(group =>
-                group.Learners.Count == 0 && group.Voters.Count == managers
-                && !Nodes.Any(n => n.Role != NodeRole.Manager && n.Node.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId))
-                && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2);
+            && Nodes
+                .Select(static n => n.Node.Consensus?.Node.Members)
+                .OfType<ConfState>()
+                .All(group =>
+                    group.Learners.Count == 0
+                    && group.Voters.Count == managers
+                    && !Nodes.Any(n =>
+                        n.Role != NodeRole.Manager && n.Node.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId)
+                    )
+                    && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2
+                );
     }
 
     /// <summary>Crashes the machine of a node. It stays off.</summary>
@@ -308,7 +328,13 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         (node.Host, node.Meters) = (host, new SimulatedMeters());
         var executor = new InProcessExecutor(host);
         Workload?.RegisterOn(executor, node.Name);
-        var options = new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, IsClusterOptional = true, Managers = node.Managers };
+        var options = new SwarmNodeOptions
+        {
+            Hostname = node.Name,
+            Listen = node.Place.Address,
+            IsClusterOptional = true,
+            Managers = node.Managers,
+        };
         foreach ((string name, string value) in node.Labels)
         {
             options.EngineLabels[name] = value;
@@ -332,7 +358,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
                 Meters = node.Meters,
                 Agent = new SwarmAgentOptions { Metrics = Metrics },
                 Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {node.Name}: {text}")) : NullLoggerFactory.Instance,
-            });
+            }
+        );
         node.Started = node.Node.StartAsync();
     }
 }

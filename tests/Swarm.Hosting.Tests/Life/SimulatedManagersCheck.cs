@@ -47,7 +47,8 @@ internal static class SimulatedManagersCheck
         ConfState group = leader.Node.Consensus!.Node.Members;
         int managers = nodes.Count(static n => !n.IsRemoved && n.Role == NodeRole.Manager);
         return members == managers && group.Voters.Count == managers && group.Learners.Count == 0
-            ? null : $"{managers} managers were commanded, but there are {members}, with the Raft group {group}";
+            ? null
+            : $"{managers} managers were commanded, but there are {members}, with the Raft group {group}";
     }
 
     /// <summary>Finds an acknowledged write that a manager does not have, and a difference between two managers.</summary>
@@ -64,8 +65,12 @@ internal static class SimulatedManagersCheck
         writer.Writing.GetAwaiter().GetResult();
 
         // A removed manager can still run, but serves no requests.
-        StoreView[] states = [.. nodes.Where(static n => n is { Role: NodeRole.Manager, IsRemoved: false, IsOff: false })
-            .Select(static n => n.Node.Manager!.Writer.Committed)];
+        StoreView[] states =
+        [
+            .. nodes
+                .Where(static n => n is { Role: NodeRole.Manager, IsRemoved: false, IsOff: false })
+                .Select(static n => n.Node.Manager!.Writer.Committed),
+        ];
         foreach (StoreView state in states)
         {
             string lost = string.Join(", ", writer.Written.Except(state.All<Config>().Select(static c => c.Spec.Annotations.Name)));
@@ -76,7 +81,8 @@ internal static class SimulatedManagersCheck
         }
 
         return states.All(s => s.All<Config>().SequenceEqual(states[0].All<Config>()) && s.All<Node>().SequenceEqual(states[0].All<Node>()))
-            ? null : "two managers have different states";
+            ? null
+            : "two managers have different states";
     }
 
     private static string? FindProblem(SimulatedNode node, SimulatedNode leader)
@@ -84,18 +90,25 @@ internal static class SimulatedManagersCheck
         SwarmManager manager = leader.Node.Manager!;
         Node? stored = manager.Writer.Committed.Get<Node>(node.Id);
         ManagerMember? member = manager.ManagerStatuses.Members.FirstOrDefault(m => m.NodeId == node.Id);
-        bool isRight = node.IsRemoved ? stored is null && member is null && IsRemoved(node)
-            : stored is not null && IsStoredAs(stored, node.Role) && IsRunning(node)
+        bool isRight = node.IsRemoved
+            ? stored is null && member is null && IsRemoved(node)
+            : stored is not null
+                && IsStoredAs(stored, node.Role)
+                && IsRunning(node)
                 && (node.Role == NodeRole.Manager ? IsMember(node, member, leader) : member is null && IsWorker(node));
         string commanded = node.IsRemoved ? "removed" : $"a {node.Role}";
-        return isRight ? null : $"{node.Name} must be {commanded}, but the cluster has {member?.ToString() ?? "no member"} "
-            + $"and {stored?.ToString() ?? "no node"}. {Describe(node)}"
-            + (leader == node ? "" : $"\nThe leader {leader.Name}: {Describe(leader)}");
+        return isRight
+            ? null
+            : $"{node.Name} must be {commanded}, but the cluster has {member?.ToString() ?? "no member"} "
+                + $"and {stored?.ToString() ?? "no node"}. {Describe(node)}"
+                + (leader == node ? "" : $"\nThe leader {leader.Name}: {Describe(leader)}");
     }
 
     private static bool IsStoredAs(Node stored, NodeRole role) =>
-        stored.Role == role && stored.Spec?.DesiredRole == role && stored.Status?.State == NodeStatus.Types.State.Ready
-            && stored.Certificate?.Status?.State == IssuanceStatus.Types.State.Issued;
+        stored.Role == role
+        && stored.Spec?.DesiredRole == role
+        && stored.Status?.State == NodeStatus.Types.State.Ready
+        && stored.Certificate?.Status?.State == IssuanceStatus.Types.State.Issued;
 
     // The manager part can still run without a leader: the information of one manager does not prove that the others removed it.
     private static bool IsRemoved(SimulatedNode node) => node.Node.Status is { State: SwarmNodeState.Removed, HasLeader: false };
@@ -103,7 +116,9 @@ internal static class SimulatedManagersCheck
     private static bool IsRunning(SimulatedNode node)
     {
         SwarmNodeStatus status = node.Node.Status;
-        return status.IsReady && status.NodeId == node.Id && status.Role == node.Role
+        return status.IsReady
+            && status.NodeId == node.Id
+            && status.Role == node.Role
             && status is { Problem: "", ManagerProblem: "", CertificateProblem: "" };
     }
 
@@ -114,8 +129,10 @@ internal static class SimulatedManagersCheck
     private static bool IsMember(SimulatedNode node, ManagerMember? member, SimulatedNode leader)
     {
         StoreView state = leader.Node.Manager!.Writer.Committed;
-        return node.Node.Status.State == SwarmNodeState.Manager && node.Node.Manager is { } manager
-            && member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable } && member.Addr == node.Place.Address
+        return node.Node.Status.State == SwarmNodeState.Manager
+            && node.Node.Manager is { } manager
+            && member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable }
+            && member.Addr == node.Place.Address
             && leader.Node.Consensus!.Node.Members.Voters.Contains(member.RaftId)
             && manager.Writer.Committed.Index == state.Index
             && manager.ManagerStatuses.Members.Where(static m => m.IsLeader).Select(static m => m.NodeId).SequenceEqual([leader.Id]);

@@ -48,17 +48,24 @@ public sealed class SimulatedManagersTests
     [InlineData(1265UL)]
     [InlineData(1529UL)]
     [InlineData(13873UL)]
-    public void FormerlyFailedScenario_EndsAsCommandedLast(ulong seed) => Assert.Null(new SimulatedScenario(seed) { LosesDirectories = false }.Run().Error);
+    public void FormerlyFailedScenario_EndsAsCommandedLast(ulong seed) =>
+        Assert.Null(
+            new SimulatedScenario(seed) { LosesDirectories = false }
+                .Run()
+                .Error
+        );
 
     /// <summary>A removed manager forwarded the calls of a new manager, and returned the rejection that was meant for itself.</summary>
     [Theory]
     [InlineData(111441UL)]
     [InlineData(117463UL)]
-    public void ManagerIsRemovedWhileAnotherJoins_OnlyTheFirstThinksThatItWasRemoved(ulong seed) => Assert.Null(new SimulatedScenario(seed).Run().Error);
+    public void ManagerIsRemovedWhileAnotherJoins_OnlyTheFirstThinksThatItWasRemoved(ulong seed) =>
+        Assert.Null(new SimulatedScenario(seed).Run().Error);
 
     /// <summary>The remaining manager knew about the removal only from a snapshot.</summary>
     [Fact]
-    public void ManagerIsDemotedAndPromotedWhileOff_AllOthersAreReplaced_JoinsAgain() => Assert.Null(new SimulatedScenario(155555).Run().Error);
+    public void ManagerIsDemotedAndPromotedWhileOff_AllOthersAreReplaced_JoinsAgain() =>
+        Assert.Null(new SimulatedScenario(155555).Run().Error);
 
     /// <summary>The machine has the same options as before. Nobody demotes its former node.</summary>
     [Theory]
@@ -81,7 +88,11 @@ public sealed class SimulatedManagersTests
             cluster.Settle(TimeSpan.Zero);
 
             Assert.NotEqual(former, cluster.Nodes[i].Id);
-            Assert.DoesNotContain("must be a Worker", cluster.History[cluster.History.IndexOf("before", StringComparison.Ordinal)..], StringComparison.Ordinal);
+            Assert.DoesNotContain(
+                "must be a Worker",
+                cluster.History[cluster.History.IndexOf("before", StringComparison.Ordinal)..],
+                StringComparison.Ordinal
+            );
         }
     }
 

@@ -43,10 +43,19 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     public string LastError { get; private set; } = "";
 
     /// <summary>Creates an object.</summary>
-    public void Write(string name) => Write(
-        client => client.Configs.CreateAsync(new ConfigSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(name) }),
-        SwarmErrorCode.AlreadyExists,
-        () => Written.Add(name));
+    public void Write(string name) =>
+        Write(
+            client =>
+                client.Configs.CreateAsync(
+                    new ConfigSpec
+                    {
+                        Annotations = new Annotations { Name = name },
+                        Data = ByteString.CopyFromUtf8(name),
+                    }
+                ),
+            SwarmErrorCode.AlreadyExists,
+            () => Written.Add(name)
+        );
 
     /// <summary>Repeats a write until a manager accepts it. Each write waits for the one before it.</summary>
     /// <param name="write">The write.</param>
@@ -79,7 +88,9 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     private async Task SetRoleAsync(SimulatedNode node, NodeRole role)
     {
         SwarmException? rejection = await CallAsync(
-            client => client.Nodes.UpdateAsync(node.Id, spec => spec.DesiredRole = role), SwarmErrorCode.FailedPrecondition);
+            client => client.Nodes.UpdateAsync(node.Id, spec => spec.DesiredRole = role),
+            SwarmErrorCode.FailedPrecondition
+        );
         if (rejection is null)
         {
             if (node.Role != role)
@@ -163,7 +174,10 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         if (node.Role == NodeRole.Manager && cluster.Leader.Node.Consensus!.Members.FindByNode(former) is not null)
         {
             cluster.Note($"{former} must be a {NodeRole.Worker}");
-            await CallAsync(client => client.Nodes.UpdateAsync(former, static spec => spec.DesiredRole = NodeRole.Worker), SwarmErrorCode.NotFound);
+            await CallAsync(
+                client => client.Nodes.UpdateAsync(former, static spec => spec.DesiredRole = NodeRole.Worker),
+                SwarmErrorCode.NotFound
+            );
         }
     }
 
@@ -174,9 +188,9 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
             do
             {
                 await WaitForStartAsync(node);
-            }
-            while (node.Node.Status.State != SwarmNodeState.NoCluster
-                && !await WaitAsync(node, node.Node.LeaveAsync(force: node.IsRemoved)));
+            } while (
+                node.Node.Status.State != SwarmNodeState.NoCluster && !await WaitAsync(node, node.Node.LeaveAsync(force: node.IsRemoved))
+            );
             cluster.Note($"{node.Name} left");
             return true;
         }
@@ -230,7 +244,8 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
             if (managers.Length > 0)
             {
                 SimulatedNode manager = managers[next % managers.Length];
-                await using IRpcConnection connection = network.CreateConnector(RpcTrust.Mutual(manager.Node.Credentials))
+                await using IRpcConnection connection = network
+                    .CreateConnector(RpcTrust.Mutual(manager.Node.Credentials))
                     .Connect(manager.Place.Address, SwarmRoleNames.Manager);
                 try
                 {

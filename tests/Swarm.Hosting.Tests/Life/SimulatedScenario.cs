@@ -19,9 +19,7 @@ internal sealed record SimulatedScenario(ulong Seed, IReadOnlyList<int> Kept)
 
     /// <summary>Creates a scenario with all actions.</summary>
     public SimulatedScenario(ulong seed)
-        : this(seed, [.. Enumerable.Range(0, Actions)])
-    {
-    }
+        : this(seed, [.. Enumerable.Range(0, Actions)]) { }
 
     /// <summary>Runs the scenario.</summary>
     /// <param name="keepsLogs">True if the history contains the logs of the nodes.</param>

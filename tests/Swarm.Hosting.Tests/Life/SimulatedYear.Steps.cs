@@ -35,54 +35,61 @@ internal sealed partial class SimulatedYear
     public IEnumerable<string> StepNames => Steps.Select(static step => step.Name);
 
     private (string Name, int Weight, Func<bool> Run)[] Steps =>
-    [
-        ("deployments", 16, Deploy),
-        ("rollbacks", 4, RollBack),
-        ("failed deployments", 4, FailDeployment),
-        ("replaced services", 4, ReplaceService),
-        ("scalings by hand", 10, Scale),
-        ("automatic scalings", 10, ChangeLoad),
-        ("failed workers", 12, () => Crash(Some(NodeRole.Worker, 5))),
-        ("failed managers", 8, () => Crash(Some(NodeRole.Manager, 2))),
-        ("power failures of all nodes", 1, () => Crash([.. Running])),
-        ("partitions", 10, Partition),
-        ("full disks", 5, FillDisks),
-        ("upgrades", 2, Upgrade),
-        ("long failures of workers", 2, () => TurnOffForDays(NodeRole.Worker)),
-        ("long failures of managers", 1, () => TurnOffForDays(NodeRole.Manager)),
-        ("new roots", 2, RotateRoot),
-    ];
+        [
+            ("deployments", 16, Deploy),
+            ("rollbacks", 4, RollBack),
+            ("failed deployments", 4, FailDeployment),
+            ("replaced services", 4, ReplaceService),
+            ("scalings by hand", 10, Scale),
+            ("automatic scalings", 10, ChangeLoad),
+            ("failed workers", 12, () => Crash(Some(NodeRole.Worker, 5))),
+            ("failed managers", 8, () => Crash(Some(NodeRole.Manager, 2))),
+            ("power failures of all nodes", 1, () => Crash([.. Running])),
+            ("partitions", 10, Partition),
+            ("full disks", 5, FillDisks),
+            ("upgrades", 2, Upgrade),
+            ("long failures of workers", 2, () => TurnOffForDays(NodeRole.Worker)),
+            ("long failures of managers", 1, () => TurnOffForDays(NodeRole.Manager)),
+            ("new roots", 2, RotateRoot),
+        ];
 
-    private static ServiceSpec CreateSpec(string name, ulong? replicas, Action<ServiceSpec>? configure = null) => TestWorkload.Service(name, replicas, spec =>
-    {
-        UpdateConfig Updates(UpdateConfig.Types.FailureAction action) =>
-            new() { Parallelism = 10, FailureAction = action, Monitor = Duration.FromTimeSpan(TimeSpan.FromSeconds(5)) };
+    private static ServiceSpec CreateSpec(string name, ulong? replicas, Action<ServiceSpec>? configure = null) =>
+        TestWorkload.Service(name, replicas, spec =>
+        {
+            UpdateConfig Updates(UpdateConfig.Types.FailureAction action) =>
+                new()
+                {
+                    Parallelism = 10,
+                    FailureAction = action,
+                    Monitor = Duration.FromTimeSpan(TimeSpan.FromSeconds(5)),
+                };
 
-        spec.Update = Updates(name == Web ? UpdateConfig.Types.FailureAction.Rollback : UpdateConfig.Types.FailureAction.Continue);
-        spec.Rollback = Updates(UpdateConfig.Types.FailureAction.Continue);
-        configure?.Invoke(spec);
-    });
+            spec.Update = Updates(name == Web ? UpdateConfig.Types.FailureAction.Rollback : UpdateConfig.Types.FailureAction.Continue);
+            spec.Rollback = Updates(UpdateConfig.Types.FailureAction.Continue);
+            configure?.Invoke(spec);
+        });
 
     private void CreateServices()
     {
         Create(CreateSpec(Web, 10));
         Create(CreateSpec("global", null));
         Create(CreateSpec(Scaled, 1, static spec =>
-        {
-            spec.Annotations.Labels[ScalingSettings.ReplicasLabel] = "1..8";
-            spec.Annotations.Labels[ScalingSettings.OnLabel] = $"metric=queue:{QueuePerTask}";
-            spec.Annotations.Labels[ScalingSettings.WindowLabel] = "30s";
-        }));
+            {
+                spec.Annotations.Labels[ScalingSettings.ReplicasLabel] = "1..8";
+                spec.Annotations.Labels[ScalingSettings.OnLabel] = $"metric=queue:{QueuePerTask}";
+                spec.Annotations.Labels[ScalingSettings.WindowLabel] = "30s";
+            }));
         Create(TestWorkload.Service(Job, null, static spec =>
-        {
-            spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
-            JobSchedule.Write(spec.Annotations, $"0 {JobHour} * * *");
-        }));
+            {
+                spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
+                JobSchedule.Write(spec.Annotations, $"0 {JobHour} * * *");
+            }));
     }
 
     private Service GetService(string name) => State.GetByName<Service>(name)!;
 
-    private void Create(ServiceSpec spec) => _cluster.Operator.Write(client => client.Services.CreateAsync(spec), SwarmErrorCode.AlreadyExists);
+    private void Create(ServiceSpec spec) =>
+        _cluster.Operator.Write(client => client.Services.CreateAsync(spec), SwarmErrorCode.AlreadyExists);
 
     private void Update(string name, Action<ServiceSpec> change)
     {
@@ -112,8 +119,11 @@ internal sealed partial class SimulatedYear
         Service web = GetService(Web);
         Require(
             web.Spec.Task.ForceUpdate == version
-                && _workload.Running.Where(t => t.ServiceId == web.Id).All(t => State.Get<ClusterTask>(t.TaskId)!.Spec.ForceUpdate == version),
-            $"not all tasks of {Web} have version {version}: {web.UpdateStatus}");
+                && _workload
+                    .Running.Where(t => t.ServiceId == web.Id)
+                    .All(t => State.Get<ClusterTask>(t.TaskId)!.Spec.ForceUpdate == version),
+            $"not all tasks of {Web} have version {version}: {web.UpdateStatus}"
+        );
     }
 
     private bool Deploy()
@@ -135,8 +145,13 @@ internal sealed partial class SimulatedYear
     {
         Service web = GetService(Web);
         ulong version = StartDeployment();
-        WaitUntil(() => _workload.Running.Any(t => t.ServiceId == web.Id && State.Get<ClusterTask>(t.TaskId)?.Spec.ForceUpdate == version
-            && _workload.Fail(t.TaskId)) ? null : "no new task runs");
+        WaitUntil(() =>
+            _workload.Running.Any(t =>
+                t.ServiceId == web.Id && State.Get<ClusterTask>(t.TaskId)?.Spec.ForceUpdate == version && _workload.Fail(t.TaskId)
+            )
+                ? null
+                : "no new task runs"
+        );
         RequireVersion(web.Spec.Task.ForceUpdate);
         return true;
     }
@@ -163,7 +178,9 @@ internal sealed partial class SimulatedYear
     {
         int replicas = 1 + (((_queue / QueuePerTask) + _random.Next(7)) % 8);
         _queue = replicas * QueuePerTask;
-        WaitUntil(() => GetService(Scaled).Spec.Replicated.Replicas == (ulong)replicas ? null : $"{Scaled} does not have {replicas} replicas");
+        WaitUntil(() =>
+            GetService(Scaled).Spec.Replicated.Replicas == (ulong)replicas ? null : $"{Scaled} does not have {replicas} replicas"
+        );
         return true;
     }
 
@@ -172,8 +189,12 @@ internal sealed partial class SimulatedYear
         Cluster before = Settings;
         UpdateCluster(spec => spec.CaConfig.ForceRotate = before.Spec.CaConfig.ForceRotate + 1);
         Converge();
-        WaitUntil(() => !Settings.RootCa.CaCert.Equals(before.RootCa.CaCert)
-            && Running.All(n => n.Node.Credentials.Current!.RootPem.Equals(Settings.RootCa.CaCert)) ? null : "not all nodes have the new root");
+        WaitUntil(() =>
+            !Settings.RootCa.CaCert.Equals(before.RootCa.CaCert)
+            && Running.All(n => n.Node.Credentials.Current!.RootPem.Equals(Settings.RootCa.CaCert))
+                ? null
+                : "not all nodes have the new root"
+        );
         return true;
     }
 
@@ -205,7 +226,9 @@ internal sealed partial class SimulatedYear
         SimulatedNode[] side = [.. Some(NodeRole.Manager, 1), .. Some(NodeRole.Worker, _cluster.Nodes.Count / 2)];
         long lost = _cluster.Network.Lost;
         _cluster.Note($"partition of {string.Join(", ", side.Select(static n => n.Name))}");
-        WorkDuringFault(() => Array.ForEach(side, node => _cluster.Nodes.Except(side).ToList().ForEach(other => _cluster.Network.Cut(node.Name, other.Name))));
+        WorkDuringFault(() =>
+            Array.ForEach(side, node => _cluster.Nodes.Except(side).ToList().ForEach(other => _cluster.Network.Cut(node.Name, other.Name)))
+        );
         _cluster.Network.Heal();
         return _cluster.Network.Lost > lost;
     }
@@ -214,7 +237,8 @@ internal sealed partial class SimulatedYear
     {
         SimulatedNode[] nodes = Some(NodeRole.Manager, Managers);
         int failed = 0;
-        int Fail(DiskOperation operation, string path, long offset) => operation is DiskOperation.Write or DiskOperation.Flush && ++failed > 0 ? NoSpace : 0;
+        int Fail(DiskOperation operation, string path, long offset) =>
+            operation is DiskOperation.Write or DiskOperation.Flush && ++failed > 0 ? NoSpace : 0;
 
         _cluster.Note($"full disks on {string.Join(", ", nodes.Select(static n => n.Name))}");
         WorkDuringFault(() => Array.ForEach(nodes, node => node.Place.Disk.Fault = Fail));
@@ -255,7 +279,10 @@ internal sealed partial class SimulatedYear
         }
 
         Converge();
-        Require(declaration.GetStatus(GetService(Declared).Spec) == DeclarationStatus.Current, $"{Declared} does not have version {version}");
+        Require(
+            declaration.GetStatus(GetService(Declared).Spec) == DeclarationStatus.Current,
+            $"{Declared} does not have version {version}"
+        );
         return true;
     }
 
@@ -280,7 +307,10 @@ internal sealed partial class SimulatedYear
             _away.Remove((node, until));
             Execute("returns with an expired certificate", () =>
             {
-                Require(State.TasksByNode(node.Id).All(static t => t.ObservedState().IsTerminal()), $"the tasks of {node.Name} are not ORPHANED");
+                Require(
+                    State.TasksByNode(node.Id).All(static t => t.ObservedState().IsTerminal()),
+                    $"the tasks of {node.Name} are not ORPHANED"
+                );
                 _cluster.Start(node);
                 return true;
             });

@@ -127,7 +127,9 @@ internal sealed partial class SimulatedYear : IDisposable
         }
 
         End();
-        report($"seed {_cluster.Loop.Seed}, hash {Hash:x16}: {Day} days, {(Now - _start - _cluster.Loop.Skipped).TotalHours:0.0} hours of them not skipped");
+        report(
+            $"seed {_cluster.Loop.Seed}, hash {Hash:x16}: {Day} days, {(Now - _start - _cluster.Loop.Skipped).TotalHours:0.0} hours of them not skipped"
+        );
         report($"events with an effect: {Format(_effects)}");
     }
 
@@ -137,7 +139,8 @@ internal sealed partial class SimulatedYear : IDisposable
         _cluster.Dispose();
     }
 
-    private static string Format<T>(SortedDictionary<string, T> counts) => string.Join(", ", counts.Select(static c => $"{c.Value} {c.Key}"));
+    private static string Format<T>(SortedDictionary<string, T> counts) =>
+        string.Join(", ", counts.Select(static c => $"{c.Value} {c.Key}"));
 
     private static void Require(bool condition, string problem)
     {
@@ -195,7 +198,8 @@ internal sealed partial class SimulatedYear : IDisposable
             throw new InvalidOperationException(
                 $"seed {_cluster.Loop.Seed}, day {Day}, \"{name}\" after step {_steps} (\"{_step}\"): {e.Message}\n{_cluster.History}\n"
                     + $"repeat: SWARM_YEAR_LOGS=1 eng/soak.sh year {_cluster.Loop.Seed} {Day + 1}",
-                e);
+                e
+            );
         }
     }
 
@@ -245,16 +249,25 @@ internal sealed partial class SimulatedYear : IDisposable
         }
     }
 
-    private void Converge() => WaitUntil(() => SimulatedManagersCheck.FindProblem(_cluster.Nodes)
-        ?? SimulatedManagersCheck.FindLostWrite(_cluster.Nodes, _cluster.Operator) ?? FindWork() ?? ClusterInvariants.FindDifference(State, _workload));
+    private void Converge() =>
+        WaitUntil(() =>
+            SimulatedManagersCheck.FindProblem(_cluster.Nodes)
+            ?? SimulatedManagersCheck.FindLostWrite(_cluster.Nodes, _cluster.Operator)
+            ?? FindWork()
+            ?? ClusterInvariants.FindDifference(State, _workload)
+        );
 
     private string? FindWork() =>
         !_cluster.Leader!.Node.Manager!.Writer.Counters.IsIdle ? "the controllers are not idle"
         : Settings.RootCa.RootRotation is not null ? "the new root has not replaced the former root"
         : _cluster.Nodes.FirstOrDefault(n => n.IsOff && State.Get<Node>(n.Id)!.Status.State != NodeStatus.Types.State.Down) is { } off
             ? $"{off.Name} is off, but not DOWN"
-        : State.All<Service>().FirstOrDefault(static s => s.UpdateStatus is
-            { State: UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted }) is { } updated
+        : State
+            .All<Service>()
+            .FirstOrDefault(static s =>
+                s.UpdateStatus is { State: UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted }
+            )
+            is { } updated
             ? $"the update of {updated.Spec.Annotations.Name} has not ended: {updated.UpdateStatus}"
         : null;
 
@@ -264,7 +277,7 @@ internal sealed partial class SimulatedYear : IDisposable
         string? declared = State.GetByName<Service>(Declared)?.Id;
         RunningTask[] tasks = [.. _workload.Running.Where(t => t.ServiceId != declared)];
         SimulatedNode? leader = _cluster.Leader;
-        for (ulong index = 0; Now < end;)
+        for (ulong index = 0; Now < end; )
         {
             while (State.Index != index)
             {
@@ -286,7 +299,10 @@ internal sealed partial class SimulatedYear : IDisposable
             }
         }
 
-        string ended = string.Join(", ", tasks.Except(_workload.Running).Select(t => State.Get<Service>(t.ServiceId)?.Spec.Annotations.Name));
+        string ended = string.Join(
+            ", ",
+            tasks.Except(_workload.Running).Select(t => State.Get<Service>(t.ServiceId)?.Spec.Annotations.Name)
+        );
         Require(ended.Length == 0, $"tasks of these services ended in a quiet time: {ended}");
         return false;
     }
@@ -319,7 +335,11 @@ internal sealed partial class SimulatedYear : IDisposable
 
         Limit("hours with the same network keys", (long)(Now - _keysChanged).TotalHours, 100);
         Limit("tasks", state.Count<ClusterTask>(), MaxTasks);
-        Limit("other objects", state.Count<Node>() + state.Count<Service>() + state.Count<Config>() + state.Count<Resource>(), MaxOtherObjects);
+        Limit(
+            "other objects",
+            state.Count<Node>() + state.Count<Service>() + state.Count<Config>() + state.Count<Resource>(),
+            MaxOtherObjects
+        );
         Limit("bytes of state", state.ToSnapshot().CalculateSize(), MaxStateBytes);
         Limit("bytes on a disk", _cluster.Nodes.Max(static n => n.Place.Disk.Bytes), MaxDiskBytes);
         Limit("tasks stored by agents", Running.Sum(static n => n.Tasks.Tasks.Count), MaxTasks);

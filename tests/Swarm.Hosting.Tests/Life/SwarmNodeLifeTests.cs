@@ -88,7 +88,9 @@ public sealed class SwarmNodeLifeTests : IDisposable
         await node.StartAsync(TestContext.Current.CancellationToken);
 
         Assert.False(node.Status.IsReady);
-        string warning = Assert.Single(_kit.Lines, static l => l.Contains("the certificate of node worker expired at 2026-04-01", StringComparison.Ordinal));
+        string warning = Assert.Single(_kit.Lines, static l =>
+            l.Contains("the certificate of node worker expired at 2026-04-01", StringComparison.Ordinal)
+        );
         Assert.Contains("join again", warning, StringComparison.Ordinal);
     }
 
@@ -109,7 +111,9 @@ public sealed class SwarmNodeLifeTests : IDisposable
 
         Assert.Equal(id, again.NodeId);
         Assert.True(identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow());
-        Assert.Contains(_kit.Lines, l => l.StartsWith("Warning: this manager stores the cluster state only in memory", StringComparison.Ordinal));
+        Assert.Contains(_kit.Lines, l =>
+            l.StartsWith("Warning: this manager stores the cluster state only in memory", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -135,8 +139,11 @@ public sealed class SwarmNodeLifeTests : IDisposable
     public async Task Start_WorkerThatKnowsNoManager_SaysWhatToGive()
     {
         var identity = new InMemoryNodeIdentityStore();
-        identity.Save(ClusterCa.Create(_kit.Issuer, _kit.Time.GetUtcNow())
-            .IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _kit.Time.GetUtcNow()));
+        identity.Save(
+            ClusterCa
+                .Create(_kit.Issuer, _kit.Time.GetUtcNow())
+                .IssueCredentials("worker", NodeRole.Worker, "cluster", TimeSpan.FromDays(90), _kit.Time.GetUtcNow())
+        );
         await using SwarmNode node = _kit.Node("b", identity, new SwarmNodeOptions());
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => node.StartAsync(TestContext.Current.CancellationToken));
@@ -162,11 +169,17 @@ public sealed class SwarmNodeLifeTests : IDisposable
     {
         public IRpcConnector CreateConnector(RpcTrust trust) => inner.CreateConnector(trust);
 
-        public async Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken)
+        public async Task<IAsyncDisposable> ServeAsync(
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        )
         {
             asked.SetResult();
             var never = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            await using CancellationTokenRegistration registration = cancellationToken.Register(() => never.TrySetCanceled(cancellationToken));
+            await using CancellationTokenRegistration registration = cancellationToken.Register(() =>
+                never.TrySetCanceled(cancellationToken)
+            );
             await never.Task;
             return await inner.ServeAsync(options, credentials, cancellationToken);
         }
@@ -180,7 +193,8 @@ public sealed class SwarmNodeLifeTests : IDisposable
 
         public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) => _inner.LoadAsync(cancellationToken);
 
-        public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) => _inner.WriteAsync(writes, cancellationToken);
+        public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) =>
+            _inner.WriteAsync(writes, cancellationToken);
 
         public ValueTask DisposeAsync()
         {

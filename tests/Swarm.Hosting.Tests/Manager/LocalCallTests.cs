@@ -26,8 +26,12 @@ public sealed class LocalCallTests : IAsyncDisposable
     {
         SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
         var watch = new Method<WatchRequest, WatchMessage>(
-            MethodType.ServerStreaming, Watch.Descriptor.FullName, "Watch", Marshallers.Create(r => r.ToByteArray(), WatchRequest.Parser.ParseFrom),
-            Counted(WatchMessage.Parser));
+            MethodType.ServerStreaming,
+            Watch.Descriptor.FullName,
+            "Watch",
+            Marshallers.Create(r => r.ToByteArray(), WatchRequest.Parser.ParseFrom),
+            Counted(WatchMessage.Parser)
+        );
         var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
         var configs = new WatchRequest { Entries = { entry } };
         using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(watch, null, Options, configs);
@@ -77,7 +81,10 @@ public sealed class LocalCallTests : IAsyncDisposable
     {
         SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
         CreateConfigResponse created = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
-        ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(new ListConfigsRequest(), Options);
+        ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(
+            new ListConfigsRequest(),
+            Options
+        );
 
         created.Config.Spec.Annotations.Labels["created"] = "changed";
         listed.Configs[0].Spec.Annotations.Labels["listed"] = "changed";
@@ -109,7 +116,14 @@ public sealed class LocalCallTests : IAsyncDisposable
     }
 
     private static CreateConfigRequest Request(int size) =>
-        new() { Spec = new ConfigSpec { Annotations = new Annotations { Name = "settings" }, Data = ByteString.CopyFrom(new byte[size]) } };
+        new()
+        {
+            Spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "settings" },
+                Data = ByteString.CopyFrom(new byte[size]),
+            },
+        };
 
     private static Config Stored(SwarmNode node) => node.Manager!.Writer.Committed.All<Config>().Single();
 
@@ -117,7 +131,12 @@ public sealed class LocalCallTests : IAsyncDisposable
         where T : class, IMessage<T>
     {
         var method = new Method<CreateConfigRequest, T>(
-            MethodType.Unary, Control.Descriptor.FullName, "CreateConfig", Counted(CreateConfigRequest.Parser), Counted(parser));
+            MethodType.Unary,
+            Control.Descriptor.FullName,
+            "CreateConfig",
+            Counted(CreateConfigRequest.Parser),
+            Counted(parser)
+        );
         return await node.Client.Invoker.Intercept(new DirectRequests()).AsyncUnaryCall(method, null, Options, request);
     }
 

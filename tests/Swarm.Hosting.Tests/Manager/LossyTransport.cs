@@ -15,8 +15,10 @@ internal sealed class LossyTransport(INodeTransport inner, Func<object, bool> is
     public IRpcConnector CreateConnector(RpcTrust trust) => new LossyConnector(inner.CreateConnector(trust), isLost);
 
     public Task<IAsyncDisposable> ServeAsync(
-        RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken) =>
-        inner.ServeAsync(options, credentials, cancellationToken);
+        RpcServerOptions options,
+        NodeCredentialsSource credentials,
+        CancellationToken cancellationToken
+    ) => inner.ServeAsync(options, credentials, cancellationToken);
 
     private sealed class LossyConnector(IRpcConnector inner, Func<object, bool> isLost) : IRpcConnector
     {
@@ -37,12 +39,18 @@ internal sealed class LossyTransport(INodeTransport inner, Func<object, bool> is
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
             TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
-            AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+            AsyncUnaryCallContinuation<TRequest, TResponse> continuation
+        )
         {
             AsyncUnaryCall<TResponse> call = continuation(request, context);
             return isLost(request)
                 ? new AsyncUnaryCall<TResponse>(
-                    LoseAsync(call.ResponseAsync), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose)
+                    LoseAsync(call.ResponseAsync),
+                    call.ResponseHeadersAsync,
+                    call.GetStatus,
+                    call.GetTrailers,
+                    call.Dispose
+                )
                 : call;
         }
 

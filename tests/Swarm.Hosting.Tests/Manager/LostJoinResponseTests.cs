@@ -45,8 +45,11 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
         (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
         SwarmNode a = await _kit.StartAsync(placeA);
         int requests = 0;
-        placeB.Transport = transport => new LossyTransport(transport, request => request is GetUnlockKeyRequest && requests++ == 0
-            ? throw new RpcException(new Status(StatusCode.Unimplemented, "Service is unimplemented.")) : false);
+        placeB.Transport = transport => new LossyTransport(transport, request =>
+            request is GetUnlockKeyRequest && requests++ == 0
+                ? throw new RpcException(new Status(StatusCode.Unimplemented, "Service is unimplemented."))
+                : false
+        );
 
         await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager);
 

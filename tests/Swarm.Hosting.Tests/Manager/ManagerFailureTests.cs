@@ -31,7 +31,9 @@ public sealed class ManagerFailureTests : IAsyncDisposable
         await _kit.WaitUntilAsync("both manager parts have stopped", () => full.All(n => n.Manager is null));
         Array.ForEach(places, static place => place.Disk.Fault = null);
 
-        await _kit.WaitUntilAsync("all managers work again", () => nodes.All(n => n.Status is { HasManager: true, HasLeader: true, ManagerProblem: "" }));
+        await _kit.WaitUntilAsync("all managers work again", () =>
+            nodes.All(n => n.Status is { HasManager: true, HasLeader: true, ManagerProblem: "" })
+        );
         await write.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
         await LabelAsync(nodes[0], "after");
         await _kit.WaitUntilAsync("all managers have the write", () => nodes.All(n => HasLabel(n, nodes[0], "after")));

@@ -28,14 +28,17 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
         ulong first = await PromoteAsync(a, b);
         await ManagerKit.SetRoleAsync(a, b, NodeRole.Worker);
-        await _kit.WaitUntilAsync("b is a worker and keeps nothing", () => b.Role == NodeRole.Worker && b.Manager is null && placeB.Left.Count == 0);
+        await _kit.WaitUntilAsync("b is a worker and keeps nothing", () =>
+            b.Role == NodeRole.Worker && b.Manager is null && placeB.Left.Count == 0
+        );
         await _kit.WaitUntilAsync("b has a session with a", () => b.Status.SessionManager == placeA.Address);
         ulong second = await PromoteAsync(a, b);
 
         Assert.NotEqual(first, second);
         await a.Client.Nodes.UpdateAsync(a.NodeId, s => s.Annotations.Labels["seen"] = "yes", TestContext.Current.CancellationToken);
-        await _kit.WaitUntilAsync(
-            "b has what was written since", () => b.Manager!.Writer.Committed.Get<Node>(a.NodeId)!.Spec.Annotations.Labels.ContainsKey("seen"));
+        await _kit.WaitUntilAsync("b has what was written since", () =>
+            b.Manager!.Writer.Committed.Get<Node>(a.NodeId)!.Spec.Annotations.Labels.ContainsKey("seen")
+        );
     }
 
     [Fact]
@@ -53,7 +56,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
         SwarmNode b = await _kit.StartAsync(placeB);
 
-        await _kit.WaitUntilAsync("both know each other", () => b.Manager!.ManagerStatuses.Members.Count == 2 && ManagerKit.MemberOf(b, a) is not null);
+        await _kit.WaitUntilAsync("both know each other", () =>
+            b.Manager!.ManagerStatuses.Members.Count == 2 && ManagerKit.MemberOf(b, a) is not null
+        );
     }
 
     [Fact]
@@ -83,7 +88,8 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
         Assert.Contains($"cannot be reached at {placeB.Address}", e.Message, StringComparison.Ordinal);
         Assert.Equal(2, nodes[0].Manager!.ManagerStatuses.Members.Count);
-        await nodes[0].Client.Nodes.UpdateAsync(nodes[0].NodeId, s => s.Annotations.Labels["well"] = "yes", TestContext.Current.CancellationToken);
+        await nodes[0]
+            .Client.Nodes.UpdateAsync(nodes[0].NodeId, s => s.Annotations.Labels["well"] = "yes", TestContext.Current.CancellationToken);
 
         SwarmNode d = _kit.Node(_kit.Place("d"), o => (o.JoinAddress, o.JoinToken, o.Advertise) = (placeA.Address, token, placeA.Address));
         e = await Assert.ThrowsAsync<SwarmException>(() => d.StartAsync(TestContext.Current.CancellationToken));
@@ -105,7 +111,10 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         SwarmNode a = await _kit.StartAsync(placeA, o => (options, o.IsClusterOptional) = (o, true));
         await a.CreateClusterAsync(static _ => { }, TestContext.Current.CancellationToken);
         SwarmNode[] others =
-            [await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager), await _kit.JoinAsync(placeC, a, placeA, NodeRole.Manager)];
+        [
+            await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager),
+            await _kit.JoinAsync(placeC, a, placeA, NodeRole.Manager),
+        ];
         await _kit.WaitUntilAsync("a has a session with itself", () => a.Status.SessionManager == placeA.Address);
         string id = a.NodeId;
 
@@ -124,11 +133,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
         SwarmNode[] nodes = await _kit.StartAsync(places);
         await nodes[0].DisposeAsync();
-        await nodes[1].Client.Nodes.UpdateAsync(nodes[1].NodeId, s => s.Annotations.Labels["since"] = "yes", TestContext.Current.CancellationToken);
+        await nodes[1]
+            .Client.Nodes.UpdateAsync(nodes[1].NodeId, s => s.Annotations.Labels["since"] = "yes", TestContext.Current.CancellationToken);
 
         // The operator assumed that the other managers were lost.
         SwarmNode alone = await _kit.StartAsync(places[0], o => o.ForceNewCluster = true);
-        await _kit.WaitUntilAsync("it leads alone", () => alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1);
+        await _kit.WaitUntilAsync("it leads alone", () =>
+            alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1
+        );
 
         // Each other manager must connect to this manager once: the leader sends entries to it, and an election requests its vote.
         foreach (SwarmNode node in nodes[1..])
@@ -138,7 +150,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             await _kit.WaitUntilAsync("the other one leads", () => nodes[1..].Any(n => n != leader && n.Manager!.Writer.IsLeading));
         }
 
-        Assert.All(nodes[1..], n => Assert.Equal("yes", n.Manager!.Writer.Committed.Get<Node>(nodes[1].NodeId)!.Spec.Annotations.Labels["since"]));
+        Assert.All(nodes[1..], n =>
+            Assert.Equal("yes", n.Manager!.Writer.Committed.Get<Node>(nodes[1].NodeId)!.Spec.Annotations.Labels["since"])
+        );
         Assert.DoesNotContain(_kit.Lines, l => l.Contains("was removed from the managers", StringComparison.Ordinal));
     }
 
@@ -176,14 +190,18 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         static void Unreachable(SwarmNodeOptions options) => options.Advertise = "10.0.0.99:4242";
         b = await _kit.StartAsync(placeB, Unreachable);
         await ManagerKit.SetRoleAsync(a, b, NodeRole.Manager);
-        await _kit.WaitUntilAsync("b is refused", () => b is { Role: NodeRole.Manager, Manager: null } && b.Status.ManagerProblem.Length > 0);
+        await _kit.WaitUntilAsync("b is refused", () =>
+            b is { Role: NodeRole.Manager, Manager: null } && b.Status.ManagerProblem.Length > 0
+        );
         await b.DisposeAsync();
 
         b = await _kit.StartAsync(placeB, Unreachable);
         Assert.Contains("cannot be reached", b.Status.ManagerProblem, StringComparison.Ordinal);
         await _kit.WaitUntilAsync("its agent has a session", () => b.Status.SessionManager == placeA.Address);
         await ManagerKit.SetRoleAsync(a, b, NodeRole.Worker);
-        await _kit.WaitUntilAsync("b is a worker", () => b.Role == NodeRole.Worker && b.Status.ManagerProblem.Length == 0 && placeB.Left.Count == 0);
+        await _kit.WaitUntilAsync("b is a worker", () =>
+            b.Role == NodeRole.Worker && b.Status.ManagerProblem.Length == 0 && placeB.Left.Count == 0
+        );
     }
 
     [Fact]
@@ -203,8 +221,18 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             RaftId = 77,
             Members =
             {
-                new RaftMember { RaftId = ManagerKit.MemberOf(a, a)!.RaftId, NodeId = a.NodeId, Addr = placeA.Address },
-                new RaftMember { RaftId = 77, NodeId = b.NodeId, Addr = placeB.Address },
+                new RaftMember
+                {
+                    RaftId = ManagerKit.MemberOf(a, a)!.RaftId,
+                    NodeId = a.NodeId,
+                    Addr = placeA.Address,
+                },
+                new RaftMember
+                {
+                    RaftId = 77,
+                    NodeId = b.NodeId,
+                    Addr = placeB.Address,
+                },
             },
         };
         using (ManagerKeys keys = placeB.State.OpenKeys(null))
@@ -228,8 +256,15 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         foreach ((SwarmNode node, ManagerPlace place) in nodes.Zip(places))
         {
             await node.DisposeAsync();
-            place.Identity.Save(ca.IssueCredentials(
-                node.NodeId, NodeRole.Manager, node.ClusterId, TimeSpan.FromHours(1), DateTimeOffset.UtcNow - TimeSpan.FromHours(3)));
+            place.Identity.Save(
+                ca.IssueCredentials(
+                    node.NodeId,
+                    NodeRole.Manager,
+                    node.ClusterId,
+                    TimeSpan.FromHours(1),
+                    DateTimeOffset.UtcNow - TimeSpan.FromHours(3)
+                )
+            );
         }
 
         SwarmNode[] again = await Task.WhenAll(places.Select(place => _kit.StartAsync(place)));
@@ -267,12 +302,16 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         place.Disk.Fault = static (operation, path, _) =>
             operation is DiskOperation.Write or DiskOperation.Flush && path.Contains("/raft/", StringComparison.Ordinal) ? NoSpace : 0;
         SwarmNode well = nodes.First(n => n != ill);
-        await well.Client.Nodes.UpdateAsync(well.NodeId, s => s.Annotations.Labels["more"] = "bytes", TestContext.Current.CancellationToken);
+        await well.Client.Nodes.UpdateAsync(
+            well.NodeId,
+            s => s.Annotations.Labels["more"] = "bytes",
+            TestContext.Current.CancellationToken
+        );
 
         await _kit.WaitUntilAsync("its manager side has ended", () => ill.Manager is null && !ill.Status.HasManager);
-        await _kit.WaitUntilAsync(
-            "its agent has a session with another manager",
-            () => ill.Status.SessionManager.Length > 0 && ill.Status.SessionManager != place.Address);
+        await _kit.WaitUntilAsync("its agent has a session with another manager", () =>
+            ill.Status.SessionManager.Length > 0 && ill.Status.SessionManager != place.Address
+        );
         HealthCheckResult health = SwarmNodeHealthCheck.Check(ill.Status, HealthStatus.Unhealthy);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains("manager", health.Description, StringComparison.Ordinal);
@@ -288,13 +327,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         await nodes[1].DisposeAsync();
         await nodes[2].DisposeAsync();
 
-        await _kit.WaitUntilAsync(
-            "it warns",
-            () => Said(
+        await _kit.WaitUntilAsync("it warns", () =>
+            Said(
                 "Warning: The cluster has no leader since",
                 places[1].Address,
                 places[2].Address,
-                "1 of 3 managers are reachable, at least 2 are required"));
+                "1 of 3 managers are reachable, at least 2 are required"
+            )
+        );
 
         await _kit.StartAsync(places[1]);
         await _kit.WaitUntilAsync("it says so", () => Said("Enough managers are reachable again"));
@@ -307,8 +347,11 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     {
         ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
         SwarmNode[] nodes = await _kit.StartAsync(places);
-        await nodes[1].Client.Nodes.UpdateAsync(nodes[1].NodeId, s => s.Annotations.Labels["kept"] = "yes", TestContext.Current.CancellationToken);
-        await _kit.WaitUntilAsync("b has it", () => nodes[1].Manager!.Writer.Committed.Get<Node>(nodes[1].NodeId)!.Spec.Annotations.Labels.ContainsKey("kept"));
+        await nodes[1]
+            .Client.Nodes.UpdateAsync(nodes[1].NodeId, s => s.Annotations.Labels["kept"] = "yes", TestContext.Current.CancellationToken);
+        await _kit.WaitUntilAsync("b has it", () =>
+            nodes[1].Manager!.Writer.Committed.Get<Node>(nodes[1].NodeId)!.Spec.Annotations.Labels.ContainsKey("kept")
+        );
         foreach (SwarmNode node in nodes)
         {
             await node.DisposeAsync();
@@ -317,12 +360,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         // This manager did not create the cluster, so it has the root key only in its log.
         SwarmNode alone = await _kit.StartAsync(places[1], o => o.ForceNewCluster = true);
 
-        await _kit.WaitUntilAsync("it leads alone", () => alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1);
+        await _kit.WaitUntilAsync("it leads alone", () =>
+            alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1
+        );
         Assert.Equal("yes", alone.Manager!.Writer.Committed.Get<Node>(alone.NodeId)!.Spec.Annotations.Labels["kept"]);
         SwarmNode next = await _kit.JoinAsync(_kit.Place("d"), alone, places[1], NodeRole.Manager);
-        await _kit.WaitUntilAsync(
-            "both know each other",
-            () => next.Manager!.ManagerStatuses.Members.Count == 2 && alone.Manager.ManagerStatuses.Members.Count == 2);
+        await _kit.WaitUntilAsync("both know each other", () =>
+            next.Manager!.ManagerStatuses.Members.Count == 2 && alone.Manager.ManagerStatuses.Members.Count == 2
+        );
     }
 
     [Fact]
@@ -336,7 +381,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
 
         await leader.Manager!.Membership.RemoveAsync(before);
 
-        await _kit.WaitUntilAsync("it is one again", () => other.Manager is not null && ManagerKit.MemberOf(other, leader) is { } now && now.RaftId != before);
+        await _kit.WaitUntilAsync("it is one again", () =>
+            other.Manager is not null && ManagerKit.MemberOf(other, leader) is { } now && now.RaftId != before
+        );
         Assert.Equal("", other.Status.ManagerProblem);
     }
 
@@ -350,10 +397,15 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         SwarmNode back = await _kit.StartAsync(places[1]);
 
         await _kit.WaitUntilAsync("it keeps nothing of a manager", () => back.Manager is null && places[1].Left.Count == 0);
-        await _kit.WaitUntilAsync("its agent was refused, too", () => back.Status.Problem.Contains("was removed", StringComparison.Ordinal));
+        await _kit.WaitUntilAsync("its agent was refused, too", () =>
+            back.Status.Problem.Contains("was removed", StringComparison.Ordinal)
+        );
         string said = Assert.Single(_kit.Lines, l => l.Contains($"node {gone} was removed from cluster", StringComparison.Ordinal));
         Assert.Contains("swarmd leave", said, StringComparison.Ordinal);
-        Assert.Equal("", string.Join('\n', _kit.Lines.Where(static l => l.Contains("The cluster has no leader since", StringComparison.Ordinal))));
+        Assert.Equal(
+            "",
+            string.Join('\n', _kit.Lines.Where(static l => l.Contains("The cluster has no leader since", StringComparison.Ordinal)))
+        );
         await back.LeaveAsync(cancellationToken: TestContext.Current.CancellationToken);
         SwarmNode fresh = await _kit.JoinAsync(places[1], nodes[0], places[0], NodeRole.Manager);
         await _kit.WaitUntilAsync("it is one of three", () => fresh.Manager!.ManagerStatuses.Members.Count == 3);
@@ -386,12 +438,14 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         Assert.Null(placeB.Identity.Load(null));
         Assert.Empty(placeB.Identity.LoadManagers());
         SwarmManager left = nodes[0].Manager!;
-        await _kit.WaitUntilAsync(
-            "the other shows a worker that is down",
-            () => left.Writer.Committed.Get<Node>(id) is { Role: NodeRole.Worker, Status.State: NodeStatus.Types.State.Down });
+        await _kit.WaitUntilAsync("the other shows a worker that is down", () =>
+            left.Writer.Committed.Get<Node>(id) is { Role: NodeRole.Worker, Status.State: NodeStatus.Types.State.Down }
+        );
         await nodes[0].Client.Nodes.RemoveAsync(id, cancellationToken: TestContext.Current.CancellationToken);
 
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => nodes[0].LeaveAsync(cancellationToken: TestContext.Current.CancellationToken));
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+            nodes[0].LeaveAsync(cancellationToken: TestContext.Current.CancellationToken)
+        );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Equal(SwarmNodePhase.Running, nodes[0].Status.Phase);
 
@@ -406,9 +460,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         string id = nodes[1].NodeId;
         await nodes[1].DisposeAsync();
         await ManagerKit.SetRoleAsync(nodes[0], nodes[1], NodeRole.Worker);
-        await _kit.WaitUntilAsync(
-            "it was demoted",
-            () => nodes[0].Manager!.Writer.Committed.Get<Node>(id) is { Role: NodeRole.Worker } && ManagerKit.MemberOf(nodes[1], nodes[0]) is null);
+        await _kit.WaitUntilAsync("it was demoted", () =>
+            nodes[0].Manager!.Writer.Committed.Get<Node>(id) is { Role: NodeRole.Worker } && ManagerKit.MemberOf(nodes[1], nodes[0]) is null
+        );
         await nodes[0].Client.Nodes.RemoveAsync(id, force: true, TestContext.Current.CancellationToken);
         return id;
     }
@@ -426,8 +480,10 @@ public sealed class ManagerLifeTests : IAsyncDisposable
         public IRpcConnector CreateConnector(RpcTrust trust) => inner.CreateConnector(trust);
 
         public async Task<IAsyncDisposable> ServeAsync(
-            RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken) =>
-            new ObservedServer(await inner.ServeAsync(options, credentials, cancellationToken), stopping);
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        ) => new ObservedServer(await inner.ServeAsync(options, credentials, cancellationToken), stopping);
     }
 
     private sealed class ObservedServer(IAsyncDisposable inner, Action stopping) : IAsyncDisposable

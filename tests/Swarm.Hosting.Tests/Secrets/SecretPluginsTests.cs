@@ -16,13 +16,21 @@ public sealed class SecretPluginsTests : IDisposable
 {
     private static readonly SecretSpec Secret = new()
     {
-        Annotations = new Annotations { Name = "password", Labels = { ["path"] = "db/main" } }, Driver = new Driver { Name = "vault" },
+        Annotations = new Annotations { Name = "password", Labels = { ["path"] = "db/main" } },
+        Driver = new Driver { Name = "vault" },
     };
 
     private static readonly ClusterTask TaskOfDatabase = new()
     {
-        Id = "t1", NodeId = "n1", ServiceId = "s1", Slot = 2, ServiceAnnotations = new Annotations { Name = "db" },
-        Spec = new TaskSpec { Container = new ContainerSpec { Image = "postgres", Hostname = "db-host" } },
+        Id = "t1",
+        NodeId = "n1",
+        ServiceId = "s1",
+        Slot = 2,
+        ServiceAnnotations = new Annotations { Name = "db" },
+        Spec = new TaskSpec
+        {
+            Container = new ContainerSpec { Image = "postgres", Hostname = "db-host" },
+        },
     };
 
     private readonly TemporaryDirectory _folder = new();
@@ -56,7 +64,11 @@ public sealed class SecretPluginsTests : IDisposable
     public async Task Plugin_WithASpecFile_IsFound()
     {
         await using WebApplication plugin = await StartAsync(_folder.At("other.socket"), static _ => """{"Value":"eA=="}""");
-        await File.WriteAllTextAsync(_folder.At("vault.spec"), $"unix://{_folder.At("other.socket")}\n", TestContext.Current.CancellationToken);
+        await File.WriteAllTextAsync(
+            _folder.At("vault.spec"),
+            $"unix://{_folder.At("other.socket")}\n",
+            TestContext.Current.CancellationToken
+        );
 
         Assert.Equal("x"u8.ToArray(), (await GetAsync("vault")).ToArray());
     }
@@ -93,8 +105,12 @@ public sealed class SecretPluginsTests : IDisposable
         Assert.Contains($"there is no secret driver '{name}'", e.Message, StringComparison.Ordinal);
     }
 
-    private Task<ReadOnlyMemory<byte>> GetAsync(string driver) => new SecretPlugins([_folder.Root]).GetSecretAsync(
-        Secret.WithDriver(new Driver { Name = driver }), TaskOfDatabase, TestContext.Current.CancellationToken);
+    private Task<ReadOnlyMemory<byte>> GetAsync(string driver) =>
+        new SecretPlugins([_folder.Root]).GetSecretAsync(
+            Secret.WithDriver(new Driver { Name = driver }),
+            TaskOfDatabase,
+            TestContext.Current.CancellationToken
+        );
 
     private static async Task<WebApplication> StartAsync(string socket, Func<string, string> getSecret)
     {
@@ -106,7 +122,9 @@ public sealed class SecretPluginsTests : IDisposable
             using var reader = new StreamReader(context.Request.Body);
             string body = await reader.ReadToEndAsync(context.RequestAborted);
             await context.Response.WriteAsync(
-                context.Request.Path == "/Plugin.Activate" ? """{"Implements":["secretprovider"]}""" : getSecret(body), context.RequestAborted);
+                context.Request.Path == "/Plugin.Activate" ? """{"Implements":["secretprovider"]}""" : getSecret(body),
+                context.RequestAborted
+            );
         });
         await app.StartAsync(TestContext.Current.CancellationToken);
         return app;

@@ -29,7 +29,8 @@ public sealed class ClusterMetricsTests : IDisposable
         Assert.Equal([1], Read("swarm.node.ready", worker));
         Assert.All(
             (string[])["swarm.manager.leading", "swarm.manager.nodes.connected", "swarm.cluster.nodes", "swarm.cluster.services"],
-            metric => Assert.Empty(Read(metric, worker)));
+            metric => Assert.Empty(Read(metric, worker))
+        );
     }
 
     [Fact]
@@ -40,7 +41,9 @@ public sealed class ClusterMetricsTests : IDisposable
         await node.StartAsync(TestContext.Current.CancellationToken);
         await node.Client.Services.CreateAsync(Service("runs"), cancellationToken: TestContext.Current.CancellationToken);
         await node.Client.Services.CreateAsync(
-            Service("pending", "node.labels.disk==ssd"), cancellationToken: TestContext.Current.CancellationToken);
+            Service("pending", "node.labels.disk==ssd"),
+            cancellationToken: TestContext.Current.CancellationToken
+        );
 
         await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Read("swarm.cluster.tasks", node, ("state", "running")) is [1]));
 
@@ -65,16 +68,17 @@ public sealed class ClusterMetricsTests : IDisposable
     private static async Task Work(InProcessTaskContext context, CancellationToken stop) =>
         await Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
 
-    private static ServiceSpec Service(string name, params string[] constraints) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Task = new TaskSpec
+    private static ServiceSpec Service(string name, params string[] constraints) =>
+        new()
         {
-            Generic = InProcessExecutor.Pack(new Api.Ext.InProcessSpec { Name = "work" }),
-            Placement = new Placement { Constraints = { constraints } },
-        },
-        Replicated = new ReplicatedService { Replicas = 1 },
-    };
+            Annotations = new Annotations { Name = name },
+            Task = new TaskSpec
+            {
+                Generic = InProcessExecutor.Pack(new Api.Ext.InProcessSpec { Name = "work" }),
+                Placement = new Placement { Constraints = { constraints } },
+            },
+            Replicated = new ReplicatedService { Replicas = 1 },
+        };
 
     private static IReadOnlyList<double> Read(string metric, SwarmNode node, params (string Name, string Value)[] labels)
     {

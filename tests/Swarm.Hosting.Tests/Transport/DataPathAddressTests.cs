@@ -15,7 +15,8 @@ public sealed class DataPathAddressTests
     [Fact]
     public void FindDataPathAddress_Interface_GivesItsIPv4Address()
     {
-        (string name, IPAddress[] addresses) = NetworkInterface.GetAllNetworkInterfaces()
+        (string name, IPAddress[] addresses) = NetworkInterface
+            .GetAllNetworkInterfaces()
             .Select(static i => (i.Name, GetIPv4Addresses(i)))
             .First(static i => i.Item2.Length == 1);
 
@@ -35,8 +36,10 @@ public sealed class DataPathAddressTests
     }
 
     private static IPAddress[] GetIPv4Addresses(NetworkInterface network) =>
-    [
-        .. network.GetIPProperties().UnicastAddresses.Select(static a => a.Address)
-            .Where(static a => a.AddressFamily == AddressFamily.InterNetwork),
-    ];
+        [
+            .. network
+                .GetIPProperties()
+                .UnicastAddresses.Select(static a => a.Address)
+                .Where(static a => a.AddressFamily == AddressFamily.InterNetwork),
+        ];
 }

@@ -100,7 +100,9 @@ public sealed class ManagerAddressSelectionTests
         public IRpcConnector CreateConnector(RpcTrust trust) => throw new InvalidOperationException("nothing connects in this test");
 
         public Task<IAsyncDisposable> ServeAsync(
-            RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken) =>
-            throw new InvalidOperationException("nothing listens in this test");
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        ) => throw new InvalidOperationException("nothing listens in this test");
     }
 }

@@ -24,9 +24,9 @@ public sealed class ManagerAddressTests : IAsyncDisposable
 
         SwarmNode moved = await _kit.StartAsync(places[1]);
 
-        await _kit.WaitUntilAsync(
-            "the others know",
-            () => new[] { nodes[0], moved, nodes[2] }.All(n => ManagerKit.MemberOf(moved, n)?.Addr == places[1].Address));
+        await _kit.WaitUntilAsync("the others know", () =>
+            new[] { nodes[0], moved, nodes[2] }.All(n => ManagerKit.MemberOf(moved, n)?.Addr == places[1].Address)
+        );
         await _kit.WaitUntilAsync("the worker knows", () => placeW.Identity.LoadManagers().Contains(places[1].Address));
         Assert.Equal(NodeRole.Worker, worker.Role);
         Assert.Equal(3, nodes[0].Manager!.ManagerStatuses.Members.Count);
@@ -41,7 +41,9 @@ public sealed class ManagerAddressTests : IAsyncDisposable
         await nodes[1].DisposeAsync();
         places[1].Address = "10.0.0.22:4242";
         SwarmNode moved = await _kit.StartAsync(places[1]);
-        await _kit.WaitUntilAsync("the first manager knows the new address", () => ManagerKit.MemberOf(moved, nodes[0])?.Addr == places[1].Address);
+        await _kit.WaitUntilAsync("the first manager knows the new address", () =>
+            ManagerKit.MemberOf(moved, nodes[0])?.Addr == places[1].Address
+        );
         await _kit.WaitUntilAsync("the moved manager leads", () =>
         {
             _ = nodes[0].Manager!.Writer.IsLeading ? nodes[0].Manager!.Membership.TransferLeadershipAsync() : null;
@@ -51,7 +53,13 @@ public sealed class ManagerAddressTests : IAsyncDisposable
         // The leader can reach this manager. But this manager knows only the old address of the leader, so the leader receives no responses.
         SwarmNode again = await _kit.StartAsync(places[2]);
 
-        await _kit.WaitUntilAsync("it knows the new address", () => ManagerKit.MemberOf(moved, again)?.Addr == places[1].Address, nodes[0], moved, again);
+        await _kit.WaitUntilAsync(
+            "it knows the new address",
+            () => ManagerKit.MemberOf(moved, again)?.Addr == places[1].Address,
+            nodes[0],
+            moved,
+            again
+        );
     }
 
     [Theory]
@@ -68,20 +76,27 @@ public sealed class ManagerAddressTests : IAsyncDisposable
         }
 
         Array.ForEach(places, static place => place.Address = place.Address.Replace("10.0.0.", "10.0.1.", StringComparison.Ordinal));
-        nodes = await Task.WhenAll(places.Select((place, i) =>
-        {
-            string next = places[(i + 1) % places.Length].Address;
-            place.Discovery = usesDiscovery ? new StaticManagerDiscovery(next) : null;
-            return _kit.StartAsync(place, o => (o.JoinAddress, o.JoinToken) = usesDiscovery ? ("", "") : (next, token));
-        }));
+        nodes = await Task.WhenAll(
+            places.Select(
+                (place, i) =>
+                {
+                    string next = places[(i + 1) % places.Length].Address;
+                    place.Discovery = usesDiscovery ? new StaticManagerDiscovery(next) : null;
+                    return _kit.StartAsync(place, o => (o.JoinAddress, o.JoinToken) = usesDiscovery ? ("", "") : (next, token));
+                }
+            )
+        );
 
         await _kit.WaitUntilAsync(
             "the managers have a leader, and all know the new addresses",
-            () => nodes.All(at =>
-                at.Status.HasLeader && nodes.Zip(places).All(m => ManagerKit.MemberOf(m.First, at)?.Addr == m.Second.Address)),
-            nodes);
-        await nodes[0].Client.Nodes.UpdateAsync(
-            nodes[0].NodeId, s => s.Annotations.Labels["well"] = "yes", TestContext.Current.CancellationToken);
+            () =>
+                nodes.All(at =>
+                    at.Status.HasLeader && nodes.Zip(places).All(m => ManagerKit.MemberOf(m.First, at)?.Addr == m.Second.Address)
+                ),
+            nodes
+        );
+        await nodes[0]
+            .Client.Nodes.UpdateAsync(nodes[0].NodeId, s => s.Annotations.Labels["well"] = "yes", TestContext.Current.CancellationToken);
     }
 
     [Fact]

@@ -64,7 +64,10 @@ public sealed class AddJobTests : IAsyncDisposable
     [Fact]
     public async Task Number_PausedAttemptWritesAfterItsReplacement_IsRejectedByTheDatabase()
     {
-        string[] sql = [.. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
+        string[] sql =
+        [
+            .. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
+        ];
         using var database = new SqliteConnection($"Data Source={_temporary.At("invoices.db")};Pooling=False");
         await database.OpenAsync();
         Execute(sql[0] + "CREATE TABLE invoices (author TEXT);");
@@ -75,7 +78,8 @@ public sealed class AddJobTests : IAsyncDisposable
 
         Cluster.Isolate(Cluster.Nodes.Single(n => n.Id == paused.NodeId));
         Attempt replacement = await NextAsync();
-        bool? isNewAccepted = null, isOldAccepted = null;
+        bool? isNewAccepted = null,
+            isOldAccepted = null;
         await replacement.EndAsync(job => isNewAccepted = Write(job, "new"));
         await paused.EndAsync(job => isOldAccepted = Write(job, "late"));
         await AdvanceUntilAsync(run);
@@ -109,7 +113,9 @@ public sealed class AddJobTests : IAsyncDisposable
     [Fact]
     public async Task TimeLimit_AttemptsThatEndOrIgnoreTheirToken_FailUntilNoRetryRemains()
     {
-        await StartAsync(managers: 1, workers: 0, static node => node.AddJob<Attempt>(Name, retries: 1, timeLimit: TimeSpan.FromSeconds(30)));
+        await StartAsync(managers: 1, workers: 0, static node =>
+            node.AddJob<Attempt>(Name, retries: 1, timeLimit: TimeSpan.FromSeconds(30))
+        );
         Task run = Cluster.Client.Jobs.RunAsync(Name);
         Attempt first = await NextAsync();
         await Cluster.WaitUntilAsync("the token is cancelled", _ => first.Token.IsCancellationRequested);
@@ -124,7 +130,8 @@ public sealed class AddJobTests : IAsyncDisposable
         Assert.Empty(_started);
         Assert.Matches(
             "^run 0 started at .* UTC, and failed after .*, with 1 retry: .* time limit of 30s$",
-            Assert.Single((await Cluster.Client.Services.ExplainAsync(Name)).Runs));
+            Assert.Single((await Cluster.Client.Services.ExplainAsync(Name)).Runs)
+        );
     }
 
     [Fact]
@@ -166,8 +173,9 @@ public sealed class AddJobTests : IAsyncDisposable
             version = next;
             await Cluster.StopAsync(Cluster.Nodes[0]);
             await Cluster.StartAsync(Cluster.Nodes[0]);
-            await Cluster.WaitUntilAsync(
-                "the job has the new version", _ => GetJob().Spec.Annotations.Labels[ServiceDeclaration.Label].StartsWith(next, StringComparison.Ordinal));
+            await Cluster.WaitUntilAsync("the job has the new version", _ =>
+                GetJob().Spec.Annotations.Labels[ServiceDeclaration.Label].StartsWith(next, StringComparison.Ordinal)
+            );
         }
     }
 
@@ -180,8 +188,15 @@ public sealed class AddJobTests : IAsyncDisposable
         Assert.Throws<ArgumentOutOfRangeException>("timeLimit", () => node.AddJob<Attempt>(Name, timeLimit: TimeSpan.Zero));
         Assert.Throws<ArgumentException>("timeZone", () => node.AddJob<Attempt>(Name, timeZone: "UTC"));
         Assert.Contains(
-            "is not a cron expression", Assert.Throws<SwarmException>(() => node.AddJob<Attempt>(Name, "nightly")).Message, StringComparison.Ordinal);
-        Assert.Contains("of AddJob is not valid", Assert.Throws<SwarmException>(() => node.AddJob<Attempt>("my job")).Message, StringComparison.Ordinal);
+            "is not a cron expression",
+            Assert.Throws<SwarmException>(() => node.AddJob<Attempt>(Name, "nightly")).Message,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "of AddJob is not valid",
+            Assert.Throws<SwarmException>(() => node.AddJob<Attempt>("my job")).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static void OnWorkers(ServiceBuilder job) => job.Constraint("node.role == worker");
@@ -189,26 +204,28 @@ public sealed class AddJobTests : IAsyncDisposable
     private static void NoPaper(JobContext job) => throw new InvalidOperationException("no paper");
 
     private async Task StartAsync(int managers, int workers, Action<ISwarmBuilder> add) =>
-        _cluster = await Testing.TestCluster.StartAsync(new TestClusterOptions
-        {
-            Managers = managers,
-            Workers = workers,
-            Time = _time,
-            ConfigureNode = node =>
+        _cluster = await Testing.TestCluster.StartAsync(
+            new TestClusterOptions
             {
-                node.Services.AddSingleton(_started);
-                add(node);
-            },
-        });
+                Managers = managers,
+                Workers = workers,
+                Time = _time,
+                ConfigureNode = node =>
+                {
+                    node.Services.AddSingleton(_started);
+                    add(node);
+                },
+            }
+        );
 
     private Api.Objects.Service GetJob() => Cluster.State.GetByName<Api.Objects.Service>(Name)!;
 
     // The work runs on the thread pool, so the clock does not wait for it. It must not advance after the task has started.
     private async Task<Attempt> NextAsync()
     {
-        await Cluster.WaitUntilAsync(
-            "an attempt starts",
-            state => state.All<ClusterTask>().Any(t => t.ObservedState() == Api.TaskState.Running && !_seen.Contains(t.Id)));
+        await Cluster.WaitUntilAsync("an attempt starts", state =>
+            state.All<ClusterTask>().Any(t => t.ObservedState() == Api.TaskState.Running && !_seen.Contains(t.Id))
+        );
         Attempt? attempt = null;
         await Eventually.TrueAsync(() => _started.TryDequeue(out attempt));
         _seen.Add(attempt!.TaskId);
@@ -223,7 +240,12 @@ public sealed class AddJobTests : IAsyncDisposable
 
     /// <summary>Waits until the test ends it, and ignores its token.</summary>
     private sealed class Attempt(
-        JobContext job, InProcessTaskContext task, IServiceProvider scope, JobOperations jobs, ConcurrentQueue<Attempt> started) : BackgroundService
+        JobContext job,
+        InProcessTaskContext task,
+        IServiceProvider scope,
+        JobOperations jobs,
+        ConcurrentQueue<Attempt> started
+    ) : BackgroundService
     {
         private readonly TaskCompletionSource<Action<JobContext>?> _last = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

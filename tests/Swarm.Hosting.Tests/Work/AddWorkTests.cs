@@ -28,53 +28,63 @@ public sealed class AddWorkTests : IDisposable
         string[] started = [];
         await _host.RunAsync(
             node => node.AddWork<Greeter>("greeter", replicas: 2),
-            async _ => started = [await _host.NextReportAsync(), await _host.NextReportAsync()]);
+            async _ => started = [await _host.NextReportAsync(), await _host.NextReportAsync()]
+        );
 
         Assert.Equal(["greeter 1 starts", "greeter 2 starts"], started.Order());
         Assert.Equal(["greeter 1 disposed", "greeter 1 stops", "greeter 2 disposed", "greeter 2 stops"], _host.Reports.Order());
     }
 
     [Fact]
-    public async Task AddWork_WithAnExecutorOfTheProgram_UsesTheSameExecutor() => await _host.RunAsync(
-        node => node
-            .UseInProcessExecutor(work => work.Register("other", (_, _) => Task.CompletedTask))
-            .AddWork<Greeter>("greeter")
-            .UseInProcessExecutor(work => Assert.Throws<ArgumentException>(() => work.Register("greeter", (_, _) => Task.CompletedTask))),
-        async _ => Assert.Equal("greeter 1 starts", await _host.NextReportAsync()));
+    public async Task AddWork_WithAnExecutorOfTheProgram_UsesTheSameExecutor() =>
+        await _host.RunAsync(
+            node =>
+                node.UseInProcessExecutor(work => work.Register("other", (_, _) => Task.CompletedTask))
+                    .AddWork<Greeter>("greeter")
+                    .UseInProcessExecutor(work =>
+                        Assert.Throws<ArgumentException>(() => work.Register("greeter", (_, _) => Task.CompletedTask))
+                    ),
+            async _ => Assert.Equal("greeter 1 starts", await _host.NextReportAsync())
+        );
 
     [Fact]
-    public async Task AddWork_ServiceThatFails_GivesItsReason() => await _host.RunAsync(
-        node => node.AddWork<Broken>("broken", configure: static service => service.NeverRestart()),
-        async client =>
-        {
-            // The work runs for a moment before it fails.
-            var options = new ServiceWaitOptions { StableFor = TestLimits.Hang };
-            Service service = await client.Services.ResolveAsync("broken", TestContext.Current.CancellationToken);
-            SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-                () => client.Services.WaitAsync(service.Id, options, cancellationToken: TestContext.Current.CancellationToken));
-
-            Assert.Contains("InvalidOperationException: no paper", e.Message, StringComparison.Ordinal);
-            Assert.Contains(_host.Lines, static l => Regex.IsMatch(l, "^Error: the task broken.1.* has failed no paper$"));
-        });
-
-    [Fact]
-    public async Task AddWork_ItsSecretIsCreatedLater_DelaysOnlyThisService() => await _host.RunAsync(
-        static node => node
-            .AddWork<Greeter>("mailer", configure: static service => service.Work(static work => work.Secret("smtp")))
-            .AddWork<Greeter>("greeter"),
-        async client =>
-        {
-            Assert.Equal("greeter 1 starts", await _host.NextReportAsync());
-
-            var secret = new SecretSpec
+    public async Task AddWork_ServiceThatFails_GivesItsReason() =>
+        await _host.RunAsync(
+            node => node.AddWork<Broken>("broken", configure: static service => service.NeverRestart()),
+            async client =>
             {
-                Annotations = new Annotations { Name = "smtp" },
-                Data = Google.Protobuf.ByteString.CopyFromUtf8("password"),
-            };
-            await client.Secrets.CreateAsync(secret, TestContext.Current.CancellationToken);
+                // The work runs for a moment before it fails.
+                var options = new ServiceWaitOptions { StableFor = TestLimits.Hang };
+                Service service = await client.Services.ResolveAsync("broken", TestContext.Current.CancellationToken);
+                SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+                    client.Services.WaitAsync(service.Id, options, cancellationToken: TestContext.Current.CancellationToken)
+                );
 
-            Assert.Equal("mailer 1 starts", await _host.NextReportAsync());
-        });
+                Assert.Contains("InvalidOperationException: no paper", e.Message, StringComparison.Ordinal);
+                Assert.Contains(_host.Lines, static l => Regex.IsMatch(l, "^Error: the task broken.1.* has failed no paper$"));
+            }
+        );
+
+    [Fact]
+    public async Task AddWork_ItsSecretIsCreatedLater_DelaysOnlyThisService() =>
+        await _host.RunAsync(
+            static node =>
+                node.AddWork<Greeter>("mailer", configure: static service => service.Work(static work => work.Secret("smtp")))
+                    .AddWork<Greeter>("greeter"),
+            async client =>
+            {
+                Assert.Equal("greeter 1 starts", await _host.NextReportAsync());
+
+                var secret = new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "smtp" },
+                    Data = Google.Protobuf.ByteString.CopyFromUtf8("password"),
+                };
+                await client.Secrets.CreateAsync(secret, TestContext.Current.CancellationToken);
+
+                Assert.Equal("mailer 1 starts", await _host.NextReportAsync());
+            }
+        );
 
     [Fact]
     public async Task NewVersion_UpdatesTheService_AndAnOlderProgramDoesNotChangeItBack()
@@ -107,46 +117,56 @@ public sealed class AddWorkTests : IDisposable
     }
 
     [Fact]
-    public async Task AddWork_NodeBecomesAManagerLater_CreatesTheService() => await _host.RunAsync(
-        static node => node.UseInProcessExecutor(static _ => { }),
-        async client =>
-        {
-            Cluster cluster = await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, TestContext.Current.CancellationToken);
-            var other = new WorkHost(_temporary.At("other"));
-            await other.RunAsync(
-                node =>
-                {
-                    node.AddWork<Greeter>("greeter");
-                    node.Services.Configure<SwarmNodeOptions>(
-                        o => (o.JoinAddress, o.JoinToken) = (_host.Address, cluster.RootCa.JoinTokens.Worker));
-                },
-                async _ =>
-                {
-                    Assert.Empty(await client.Services.ListAsync(cancellationToken: TestContext.Current.CancellationToken));
-                    Node worker = Assert.Single(
-                        await client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken),
-                        static n => n.Role == NodeRole.Worker);
+    public async Task AddWork_NodeBecomesAManagerLater_CreatesTheService() =>
+        await _host.RunAsync(
+            static node => node.UseInProcessExecutor(static _ => { }),
+            async client =>
+            {
+                Cluster cluster = await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName, TestContext.Current.CancellationToken);
+                var other = new WorkHost(_temporary.At("other"));
+                await other.RunAsync(
+                    node =>
+                    {
+                        node.AddWork<Greeter>("greeter");
+                        node.Services.Configure<SwarmNodeOptions>(o =>
+                            (o.JoinAddress, o.JoinToken) = (_host.Address, cluster.RootCa.JoinTokens.Worker)
+                        );
+                    },
+                    async _ =>
+                    {
+                        Assert.Empty(await client.Services.ListAsync(cancellationToken: TestContext.Current.CancellationToken));
+                        Node worker = Assert.Single(
+                            await client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken),
+                            static n => n.Role == NodeRole.Worker
+                        );
 
-                    await client.Nodes.UpdateAsync(
-                        worker.Id, static spec => spec.DesiredRole = NodeRole.Manager, TestContext.Current.CancellationToken);
+                        await client.Nodes.UpdateAsync(
+                            worker.Id,
+                            static spec => spec.DesiredRole = NodeRole.Manager,
+                            TestContext.Current.CancellationToken
+                        );
 
-                    Assert.Equal("greeter 1 starts", await other.NextReportAsync());
-                });
-        });
+                        Assert.Equal("greeter 1 starts", await other.NextReportAsync());
+                    }
+                );
+            }
+        );
 
     [Fact]
-    public async Task AddWork_ClusterIsCreatedAfterTheStart_CreatesTheService() => await _host.RunAsync(
-        static node =>
-        {
-            node.AddWork<Greeter>("greeter");
-            node.Services.Configure<SwarmNodeOptions>(static o => o.IsClusterOptional = true);
-        },
-        async _ =>
-        {
-            await _host.Node.CreateClusterAsync(TestContext.Current.CancellationToken);
+    public async Task AddWork_ClusterIsCreatedAfterTheStart_CreatesTheService() =>
+        await _host.RunAsync(
+            static node =>
+            {
+                node.AddWork<Greeter>("greeter");
+                node.Services.Configure<SwarmNodeOptions>(static o => o.IsClusterOptional = true);
+            },
+            async _ =>
+            {
+                await _host.Node.CreateClusterAsync(TestContext.Current.CancellationToken);
 
-            Assert.Equal("greeter 1 starts", await _host.NextReportAsync());
-        });
+                Assert.Equal("greeter 1 starts", await _host.NextReportAsync());
+            }
+        );
 
     [Fact]
     public void AddWork_InvalidVersion_IsRejected()
@@ -164,8 +184,9 @@ public sealed class AddWorkTests : IDisposable
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode();
 
         SwarmException name = Assert.Throws<SwarmException>(() => node.AddWork<Greeter>("my greeter"));
-        SwarmException constraint = Assert.Throws<SwarmException>(
-            () => node.AddWork<Greeter>("greeter", configure: static service => service.Constraint("node.role")));
+        SwarmException constraint = Assert.Throws<SwarmException>(() =>
+            node.AddWork<Greeter>("greeter", configure: static service => service.Constraint("node.role"))
+        );
 
         Assert.Equal((SwarmErrorCode.InvalidArgument, Specs.SpecRules.NameForm.Id), (name.Code, name.Reason));
         Assert.StartsWith("the service 'my greeter' of AddWork is not valid: ", name.Message, StringComparison.Ordinal);
@@ -181,10 +202,12 @@ public sealed class AddWorkTests : IDisposable
         await client.Services.UpdateAsync(service.Id, spec => spec.Replicated.Replicas = replicas, TestContext.Current.CancellationToken);
     }
 
-    private static Task TasksWaitForTheirVersionAsync(SwarmClient client) => Eventually.TrueAsync(
-        "a task waits for a node with its version",
-        async () => (await client.Tasks.ListAsync(cancellationToken: TestContext.Current.CancellationToken)).Any(static t =>
-            TaskReasons.Of(t).Contains("constraints not satisfied", StringComparison.Ordinal)));
+    private static Task TasksWaitForTheirVersionAsync(SwarmClient client) =>
+        Eventually.TrueAsync("a task waits for a node with its version", async () =>
+            (await client.Tasks.ListAsync(cancellationToken: TestContext.Current.CancellationToken)).Any(static t =>
+                TaskReasons.Of(t).Contains("constraints not satisfied", StringComparison.Ordinal)
+            )
+        );
 
     private Task RunVersionAsync(string version, int replicas, Func<SwarmClient, Task> check) =>
         _host.RunAsync(node => node.AddWork<Greeter>("greeter", replicas, version), check);

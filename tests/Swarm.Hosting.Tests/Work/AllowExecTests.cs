@@ -24,18 +24,25 @@ public sealed class AllowExecTests : IDisposable
             node =>
             {
                 node.Services.Configure<SwarmNodeOptions>(options => options.AllowExec = isAllowed);
-                node.UseInProcessExecutor(work => work.Register("idle", static (_, stop) => new TaskCompletionSource().Task.WaitAsync(stop)));
+                node.UseInProcessExecutor(work =>
+                    work.Register("idle", static (_, stop) => new TaskCompletionSource().Task.WaitAsync(stop))
+                );
             },
             async client =>
             {
-                ServiceHandle idle = await client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("idle").Work("idle"), cancellationToken);
+                ServiceHandle idle = await client.Services.CreateAsync(
+                    Specs.ServiceBuilder.Replicated("idle").Work("idle"),
+                    cancellationToken
+                );
                 await idle.WaitAsync(cancellationToken: cancellationToken);
                 string task = (await client.Tasks.ListAsync(new() { ServiceIds = { idle.Id } }, cancellationToken))[0].Id;
 
-                SwarmException e = await Assert.ThrowsAsync<SwarmException>(
-                    () => client.Tasks.ExecAsync(task, ["sh"], cancellationToken: cancellationToken));
+                SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
+                    client.Tasks.ExecAsync(task, ["sh"], cancellationToken: cancellationToken)
+                );
 
                 Assert.Contains(reason, e.Message, StringComparison.Ordinal);
-            });
+            }
+        );
     }
 }

@@ -17,7 +17,9 @@ public sealed class PausedHostTests : IDisposable
     private const string Job = "invoices";
 
     private static readonly string[] Sql =
-        [.. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
+    [
+        .. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
+    ];
 
     private readonly NodeKit _log = new();
     private readonly ConcurrentQueue<string> _printed = new();
@@ -40,9 +42,9 @@ public sealed class PausedHostTests : IDisposable
         using IHost manager = Build(home, "manager", static _ => throw new InvalidOperationException("the job must run on a worker"));
         await manager.StartAsync();
         SwarmClient client = manager.Services.GetRequiredService<SwarmClient>();
-        await client.Clusters.UpdateAsync(
-            manager.Services.GetRequiredService<SwarmNode>().ClusterId,
-            static spec => spec.Dispatcher.HeartbeatPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)));
+        await client.Clusters.UpdateAsync(manager.Services.GetRequiredService<SwarmNode>().ClusterId, static spec =>
+            spec.Dispatcher.HeartbeatPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1))
+        );
 
         using Process old = StartOldHost(home);
         try
@@ -62,7 +64,12 @@ public sealed class PausedHostTests : IDisposable
             Assert.Contains("late: rejected", _printed);
             Assert.Equal(0, Execute(database, "DELETE FROM invoices WHERE author = 'late'"));
             Assert.NotEqual(
-                0, Execute(database, "DELETE FROM invoices WHERE author = 'new' AND number > (SELECT MAX(number) FROM invoices WHERE author = 'old')"));
+                0,
+                Execute(
+                    database,
+                    "DELETE FROM invoices WHERE author = 'new' AND number > (SELECT MAX(number) FROM invoices WHERE author = 'old')"
+                )
+            );
             await other.StopAsync();
         }
         finally
@@ -130,31 +137,43 @@ public sealed class PausedHostTests : IDisposable
     private Process StartOldHost(string home)
     {
         string program = Path.ChangeExtension(typeof(PausedHostTests).Assembly.Location, null);
-        Process process = Process.Start(new ProcessStartInfo(program, ["-class", typeof(PausedHostTests).FullName!])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            Environment = { [HomeVariable] = home },
-        })!;
+        Process process = Process.Start(
+            new ProcessStartInfo(program, ["-class", typeof(PausedHostTests).FullName!])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                Environment = { [HomeVariable] = home },
+            }
+        )!;
         process.OutputDataReceived += (_, e) => _printed.Enqueue(e.Data ?? "");
         process.BeginOutputReadLine();
         return process;
     }
 
-    private Task PrintsAsync(string start) => Eventually.TrueAsync(
-        () => _printed.Any(line => line.StartsWith(start, StringComparison.Ordinal)),
-        () => string.Join('\n', _printed.Concat(_log.Lines.TakeLast(60))),
-        $"the process prints '{start}'");
+    private Task PrintsAsync(string start) =>
+        Eventually.TrueAsync(
+            () => _printed.Any(line => line.StartsWith(start, StringComparison.Ordinal)),
+            () => string.Join('\n', _printed.Concat(_log.Lines.TakeLast(60))),
+            $"the process prints '{start}'"
+        );
 
     private IHost Build(string home, string name, Func<JobContext, Task> work)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
-        builder.Services
-            .AddSingleton(work)
-            .AddSwarmNode(node => (node.Hostname, node.FirstNode, node.JoinFile, node.StateDirectory) =
-                (name, "manager", Path.Combine(home, "cluster.join"), Path.Combine(home, name)))
-            .AddJob<Invoices>(Job, configure: static job => job.Constraint("node.role == worker").RestartOnFailure(delay: TimeSpan.FromSeconds(1)));
+        builder
+            .Services.AddSingleton(work)
+            .AddSwarmNode(node =>
+                (node.Hostname, node.FirstNode, node.JoinFile, node.StateDirectory) = (
+                    name,
+                    "manager",
+                    Path.Combine(home, "cluster.join"),
+                    Path.Combine(home, name)
+                )
+            )
+            .AddJob<Invoices>(Job, configure: static job =>
+                job.Constraint("node.role == worker").RestartOnFailure(delay: TimeSpan.FromSeconds(1))
+            );
         return builder.Build();
     }
 

@@ -6,8 +6,19 @@ public sealed class ProgramVersionTests
 {
     private static readonly string[] Ordered =
     [
-        "0.9", "1.0.0-alpha", "1.0.0-alpha.1", "1.0.0-alpha.beta", "1.0.0-beta", "1.0.0-beta.2", "1.0.0-beta.11", "1.0.0-rc.1",
-        "1.0.0", "1.0.0.1", "1.2.0", "1.10.0", "2",
+        "0.9",
+        "1.0.0-alpha",
+        "1.0.0-alpha.1",
+        "1.0.0-alpha.beta",
+        "1.0.0-beta",
+        "1.0.0-beta.2",
+        "1.0.0-beta.11",
+        "1.0.0-rc.1",
+        "1.0.0",
+        "1.0.0.1",
+        "1.2.0",
+        "1.10.0",
+        "2",
     ];
 
     [Fact]
@@ -18,7 +29,9 @@ public sealed class ProgramVersionTests
         for (int i = 0; i < versions.Length; i++)
         {
             ProgramVersion version = versions[i];
-            Assert.All(versions[..i], lower => Assert.True(version.CompareTo(lower) > 0 && lower.CompareTo(version) < 0, $"{lower}, {version}"));
+            Assert.All(versions[..i], lower =>
+                Assert.True(version.CompareTo(lower) > 0 && lower.CompareTo(version) < 0, $"{lower}, {version}")
+            );
             Assert.Equal(0, version.CompareTo(Parse(Ordered[i])));
         }
     }

@@ -60,18 +60,27 @@ public sealed class ServiceDeclarationTests
     [InlineData("1.4.0", "1.4.0", 3, true, false)]
     [InlineData("1.4.0", "1.3.0", 3, true, true)]
     public void Replaces_StartedProgram_WinsOnlyWhereNobodyIncreasesVersions(
-        string before, string version, ulong replicas, bool isDevelopment, bool expected)
+        string before,
+        string version,
+        ulong replicas,
+        bool isDevelopment,
+        bool expected
+    )
     {
         ServiceSpec stored = Declare(before, 3).CreateSpec(new ProgramStart(DateTimeOffset.UnixEpoch.AddHours(1), true, isDevelopment));
 
         // The clock of this host is one hour late.
-        Assert.Equal(expected, Declare(version, replicas).Replaces(stored, new ProgramStart(DateTimeOffset.UnixEpoch, true, isDevelopment)));
+        Assert.Equal(
+            expected,
+            Declare(version, replicas).Replaces(stored, new ProgramStart(DateTimeOffset.UnixEpoch, true, isDevelopment))
+        );
     }
 
     [Fact]
     public void ApplyTo_HostsWithDifferentCodeArePromotedByTurns_TheLastStartStays()
     {
-        static ProgramStart Promoted(int startHour) => new(DateTimeOffset.UnixEpoch.AddHours(startHour), IsNow: false, IsDevelopment: false);
+        static ProgramStart Promoted(int startHour) =>
+            new(DateTimeOffset.UnixEpoch.AddHours(startHour), IsNow: false, IsDevelopment: false);
         ServiceSpec stored = Declare("1.0.0", 3).CreateSpec(Promoted(1));
 
         Declare("1.0.0", 5).ApplyTo(stored, Promoted(3));
@@ -91,7 +100,8 @@ public sealed class ServiceDeclarationTests
                 Annotations = new Annotations { Name = "web" },
                 Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } },
             },
-            ProgramVersion.Current);
+            ProgramVersion.Current
+        );
 
         Assert.Equal([$"engine.labels.{declaration.EngineLabel} == 1.4.0"], declaration.Spec.Task.Placement.Constraints);
         Assert.Null(container.Spec.Task.Placement);
@@ -107,6 +117,7 @@ public sealed class ServiceDeclarationTests
                 Task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "mailer" }) },
                 Replicated = new ReplicatedService { Replicas = replicas },
             },
-            parsed);
+            parsed
+        );
     }
 }

@@ -33,17 +33,21 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     /// <summary>Starts the program, runs the check, and stops the program.</summary>
     public async Task RunAsync(Action<ISwarmBuilder> add, Func<SwarmClient, Task> check)
     {
-        HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { EnvironmentName = Environment });
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(
+            new HostApplicationBuilderSettings { EnvironmentName = Environment }
+        );
         builder.Logging.ClearProviders().AddProvider(this);
         builder.Services.AddSingleton(Reports);
-        add(builder.Services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = _directory;
-            o.Listen = Address;
+        add(
+            builder.Services.AddSwarmNode(o =>
+            {
+                o.StateDirectory = _directory;
+                o.Listen = Address;
 
-            // A busy machine must not stop leader-only work.
-            o.LeaseDuration = TimeSpan.FromSeconds(15);
-        }));
+                // A busy machine must not stop leader-only work.
+                o.LeaseDuration = TimeSpan.FromSeconds(15);
+            })
+        );
         using IHost host = builder.Build();
         Node = host.Services.GetRequiredService<SwarmNode>();
         await host.StartAsync(TestContext.Current.CancellationToken);
@@ -52,8 +56,10 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     }
 
     /// <summary>Waits for the next text that the work reports.</summary>
-    public Task<string> NextReportAsync() => Task.Run(() =>
-        Reports.TryTake(out string? report, TestLimits.Hang) ? report : throw new TimeoutException(string.Join('\n', Lines)));
+    public Task<string> NextReportAsync() =>
+        Task.Run(() =>
+            Reports.TryTake(out string? report, TestLimits.Hang) ? report : throw new TimeoutException(string.Join('\n', Lines))
+        );
 
     public ILogger CreateLogger(string categoryName) => this;
 
@@ -63,8 +69,12 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
 
     public void Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        Lines.Enqueue($"{logLevel}: {formatter(state, exception)} {exception?.Message}");
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) => Lines.Enqueue($"{logLevel}: {formatter(state, exception)} {exception?.Message}");
 
     public void Dispose()
     {

@@ -7,11 +7,15 @@ namespace Swarm.Packages.Tests;
 [Collection(PackedPackages.Name)]
 public sealed partial class PackageTests(PackedPackages packages)
 {
-    public static TheoryData<string> Names => [.. Directory.EnumerateDirectories(Path.Combine(Tool.Root, "src"))
-        .Select(Path.GetFileName)
-        .OfType<string>()
-        .Where(n => !n.EndsWith(".Generators", StringComparison.Ordinal))
-        .Order(StringComparer.Ordinal)];
+    public static TheoryData<string> Names =>
+        [
+            .. Directory
+                .EnumerateDirectories(Path.Combine(Tool.Root, "src"))
+                .Select(Path.GetFileName)
+                .OfType<string>()
+                .Where(n => !n.EndsWith(".Generators", StringComparison.Ordinal))
+                .Order(StringComparer.Ordinal),
+        ];
 
     [Theory]
     [MemberData(nameof(Names))]
@@ -38,7 +42,8 @@ public sealed partial class PackageTests(PackedPackages packages)
         Assert.Contains(
             $"[Control a cluster from C#]({PackedPackages.RepositoryUrl}/blob/{commit}/docs/client.md) has more examples.",
             PackedPackages.Read(packages.PathOf("Swarm.Client"), "README.md"),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -64,8 +69,7 @@ public sealed partial class PackageTests(PackedPackages packages)
 
     private static string Project(string package) => Path.Combine(Tool.Root, "src", package, package + ".csproj");
 
-    private static Task<ToolResult> RunAsync(params string[] args) =>
-        Tool.RunLongProgramAsync("dotnet", PackedPackages.Variables, args);
+    private static Task<ToolResult> RunAsync(params string[] args) => Tool.RunLongProgramAsync("dotnet", PackedPackages.Variables, args);
 
     private static string[] CodeBlocks(string readme) => [.. CodeBlock().Matches(readme).Select(m => m.Value)];
 

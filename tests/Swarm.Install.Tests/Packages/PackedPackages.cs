@@ -18,13 +18,14 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
     public const string Version = "0.0.0-test";
 
     /// <summary>Gets environment variables for <c>dotnet</c>. No process of a build remains after its end.</summary>
-    public static IReadOnlyDictionary<string, string> Variables { get; } = new Dictionary<string, string>
-    {
-        ["MSBUILDDISABLENODEREUSE"] = "1",
-        ["UseSharedCompilation"] = "false",
-        ["MinVerVersionOverride"] = Version,
-        ["RepositoryUrl"] = RepositoryUrl,
-    };
+    public static IReadOnlyDictionary<string, string> Variables { get; } =
+        new Dictionary<string, string>
+        {
+            ["MSBUILDDISABLENODEREUSE"] = "1",
+            ["UseSharedCompilation"] = "false",
+            ["MinVerVersionOverride"] = Version,
+            ["RepositoryUrl"] = RepositoryUrl,
+        };
 
     /// <summary>Gets a temporary directory, which is deleted after the tests.</summary>
     public string Home { get; } = Directory.CreateTempSubdirectory("swarm-packages-").FullName;
@@ -35,14 +36,15 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
     /// <summary>
     /// Gets environment variables for <c>dotnet</c> in a project that uses the packages. NuGet stores them only in <see cref="Home"/>.
     /// </summary>
-    public IReadOnlyDictionary<string, string> ProjectVariables => new Dictionary<string, string>(Variables)
-    {
-        ["RestorePackagesPath"] = Path.Combine(Home, "cache"),
+    public IReadOnlyDictionary<string, string> ProjectVariables =>
+        new Dictionary<string, string>(Variables)
+        {
+            ["RestorePackagesPath"] = Path.Combine(Home, "cache"),
 
-        // The build of this repository has stored the packages of other projects here.
-        ["RestoreFallbackFolders"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
-            ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
-    };
+            // The build of this repository has stored the packages of other projects here.
+            ["RestoreFallbackFolders"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+                ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
+        };
 
     /// <summary>Gets the path of a package.</summary>
     public string PathOf(string package) => Path.Combine(Packages, $"{package}.{Version}.nupkg");
@@ -55,8 +57,8 @@ public sealed class PackedPackages : ICollectionFixture<PackedPackages>, IAsyncL
         return reader.ReadToEnd();
     }
 
-    public async ValueTask InitializeAsync() => (await Tool.RunLongProgramAsync(
-        Path.Combine(Tool.Root, "eng", "pack.sh"), Variables, "--no-build", Packages)).Succeeded();
+    public async ValueTask InitializeAsync() =>
+        (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "pack.sh"), Variables, "--no-build", Packages)).Succeeded();
 
     public ValueTask DisposeAsync()
     {

@@ -21,12 +21,19 @@ public sealed class TemplateTests(PackedPackages packages)
         string url = $"http://127.0.0.1:{TestPorts.Take()}/";
         string program = Path.Combine(app, Name, "bin", "Debug", "net10.0", Name);
         await using NodeProcess node = NodeProcess.StartProgram(
-            program, [], "--urls", url, "--Swarm:StateDirectory", Path.Combine(packages.Home, "node"));
+            program,
+            [],
+            "--urls",
+            url,
+            "--Swarm:StateDirectory",
+            Path.Combine(packages.Home, "node")
+        );
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         await Eventually.TrueAsync(
             "three copies run",
             async () => (await GetAsync(http, url)).Split("of greeter is Running").Length == 4,
-            state: () => Task.FromResult(node.Output));
+            state: () => Task.FromResult(node.Output)
+        );
 
         Assert.Equal(0, await node.StopAsync());
     }

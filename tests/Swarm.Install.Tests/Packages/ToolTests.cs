@@ -20,9 +20,21 @@ public sealed class ToolTests(PackedPackages packages)
         };
 
         string version = Path.GetFileNameWithoutExtension(packages.PathOf("Swarm.Ctl"))["Swarm.Ctl.".Length..];
-        (await Tool.RunLongProgramAsync(
-            "dotnet", environment,
-            "tool", "install", "Swarm.Ctl", "--tool-path", folder, "--version", version, "--source", packages.Packages)).Succeeded();
+        (
+            await Tool.RunLongProgramAsync(
+                "dotnet",
+                environment,
+                "tool",
+                "install",
+                "Swarm.Ctl",
+                "--tool-path",
+                folder,
+                "--version",
+                version,
+                "--source",
+                packages.Packages
+            )
+        ).Succeeded();
         ToolResult printed = (await Tool.RunProgramAsync(Path.Combine(folder, "swarmctl"), environment, "version")).Succeeded();
 
         Assert.StartsWith("swarmctl ", printed.Output, StringComparison.Ordinal);

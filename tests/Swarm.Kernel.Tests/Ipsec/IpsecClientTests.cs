@@ -73,7 +73,11 @@ public sealed class IpsecClientTests : IDisposable
         IpsecPolicy block = policy with { Template = null, Blocks = true };
         _ipsec.Apply(b => b.Set(block).Remove(unmarked));
         Assert.Equal(block, Assert.Single(_ipsec.GetPolicies()));
-        Assert.Contains("action block", string.Join(' ', _namespace.Run(static () => Programs.Output("ip", "xfrm", "policy"))), StringComparison.Ordinal);
+        Assert.Contains(
+            "action block",
+            string.Join(' ', _namespace.Run(static () => Programs.Output("ip", "xfrm", "policy"))),
+            StringComparison.Ordinal
+        );
 
         _ipsec.Apply(b => b.Remove(block));
         Assert.Empty(_ipsec.GetPolicies());
@@ -88,8 +92,15 @@ public sealed class IpsecClientTests : IDisposable
 
         NetlinkException twice = Assert.Throws<NetlinkException>(() => _ipsec.Apply(b => b.Add(association)));
         Assert.Equal(Exists, twice.Errno);
-        Assert.StartsWith("cannot add the security association 10.0.0.1 > 10.0.0.2 SPI 00001234: ", twice.Message, StringComparison.Ordinal);
-        Assert.Equal(NoSuchAssociation, Assert.Throws<NetlinkException>(() => _ipsec.Apply(b => b.Remove(association with { Spi = 7 }))).Errno);
+        Assert.StartsWith(
+            "cannot add the security association 10.0.0.1 > 10.0.0.2 SPI 00001234: ",
+            twice.Message,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(
+            NoSuchAssociation,
+            Assert.Throws<NetlinkException>(() => _ipsec.Apply(b => b.Remove(association with { Spi = 7 }))).Errno
+        );
         Assert.Equal(NotFound, Assert.Throws<NetlinkException>(() => _ipsec.Apply(b => b.Remove(policy))).Errno);
     }
 }

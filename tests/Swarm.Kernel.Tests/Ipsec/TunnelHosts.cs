@@ -29,15 +29,31 @@ internal sealed class TunnelHosts : IDisposable
         for (int host = 0; host < 2; host++)
         {
             int eth0 = links[host].FindLink("eth0")!.Index;
-            links[host].Apply(b => b
-                .SetLink(eth0, new LinkSettings { IsUp = true })
-                .AddAddress(new LinkAddress(eth0, Host(host), isV6 ? 64 : 24))
-                .AddLink("vx0", tunnel with { LocalAddress = Host(host) }, new LinkSettings { Address = hardware[host], Mtu = Mtu, IsUp = true }));
+            links[host]
+                .Apply(b =>
+                    b.SetLink(eth0, new LinkSettings { IsUp = true })
+                        .AddAddress(new LinkAddress(eth0, Host(host), isV6 ? 64 : 24))
+                        .AddLink(
+                            "vx0",
+                            tunnel with
+                            {
+                                LocalAddress = Host(host),
+                            },
+                            new LinkSettings
+                            {
+                                Address = hardware[host],
+                                Mtu = Mtu,
+                                IsUp = true,
+                            }
+                        )
+                );
             int vx0 = links[host].FindLink("vx0")!.Index;
-            links[host].Apply(b => b
-                .AddAddress(new LinkAddress(vx0, Inner(host), 24))
-                .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
-                .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host))));
+            links[host]
+                .Apply(b =>
+                    b.AddAddress(new LinkAddress(vx0, Inner(host), 24))
+                        .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
+                        .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host)))
+                );
         }
 
         Array.ForEach(links, static client => client.Dispose());
@@ -60,21 +76,30 @@ internal sealed class TunnelHosts : IDisposable
 
     /// <summary>Adds the rule that drops incoming packets without encryption.</summary>
     public void Filter(int host) =>
-        new IptablesClient(_hosts[host], "TEST-", IptablesBackend.Legacy, _isV6).Apply([Encryption(host).CreateFirewallChain("TEST-", [Network + 1, Network])]);
+        new IptablesClient(_hosts[host], "TEST-", IptablesBackend.Legacy, _isV6).Apply([
+            Encryption(host).CreateFirewallChain("TEST-", [Network + 1, Network]),
+        ]);
 
-    public Socket Udp(int host) => _hosts[host].Run(() =>
-    {
-        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { ReceiveTimeout = TestLimits.HangSeconds * 1000 };
-        socket.Bind(new IPEndPoint(Inner(host), 5000));
-        socket.Connect(new IPEndPoint(Inner(1 - host), 5000));
-        return socket;
-    });
+    public Socket Udp(int host) =>
+        _hosts[host]
+            .Run(() =>
+            {
+                var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp)
+                {
+                    ReceiveTimeout = TestLimits.HangSeconds * 1000,
+                };
+                socket.Bind(new IPEndPoint(Inner(host), 5000));
+                socket.Connect(new IPEndPoint(Inner(1 - host), 5000));
+                return socket;
+            });
 
-    public IPStatus Ping(int host) => _hosts[host].Run(() =>
-    {
-        using var ping = new Ping();
-        return ping.Send(Inner(1 - host), 20_000).Status;
-    });
+    public IPStatus Ping(int host) =>
+        _hosts[host]
+            .Run(() =>
+            {
+                using var ping = new Ping();
+                return ping.Send(Inner(1 - host), 20_000).Status;
+            });
 
     /// <summary>Starts to record the packets on the cable.</summary>
     public PacketRecorder Listen() => _hosts[1].Run(() => new PacketRecorder(Host(0), Host(1)));

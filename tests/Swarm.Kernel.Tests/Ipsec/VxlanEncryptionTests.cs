@@ -8,7 +8,10 @@ namespace Swarm.Kernel.Tests.Ipsec;
 /// <summary>Tests a VXLAN network between two hosts with the encryption of the kernel.</summary>
 public sealed class VxlanEncryptionTests
 {
-    private static readonly VxlanKey[] Keys = [.. Enumerable.Range(1, 3).Select(static k => new VxlanKey((uint)k, Enumerable.Repeat((byte)k, 16).ToArray()))];
+    private static readonly VxlanKey[] Keys =
+    [
+        .. Enumerable.Range(1, 3).Select(static k => new VxlanKey((uint)k, Enumerable.Repeat((byte)k, 16).ToArray())),
+    ];
 
     [Theory]
     [InlineData(false)]
@@ -57,7 +60,15 @@ public sealed class VxlanEncryptionTests
         Task echo = Task.Factory.StartNew(() => Echo(there), TaskCreationOptions.LongRunning);
         Task stream = Task.Factory.StartNew(Stream, TaskCreationOptions.LongRunning);
         AwaitAnswers();
-        VxlanKey[][] steps = [[Keys[0], Keys[1]], [Keys[1], Keys[0]], [Keys[1]], [Keys[1], Keys[2]], [Keys[2], Keys[1]], [Keys[2]]];
+        VxlanKey[][] steps =
+        [
+            [Keys[0], Keys[1]],
+            [Keys[1], Keys[0]],
+            [Keys[1]],
+            [Keys[1], Keys[2]],
+            [Keys[2], Keys[1]],
+            [Keys[2]],
+        ];
         for (int step = 0; step < steps.Length; step++)
         {
             // The hosts apply the change at different times and in different order.
@@ -124,7 +135,8 @@ public sealed class VxlanEncryptionTests
         Assert.Equal(3, Receive(there));
         Assert.Equal(
             [PacketRecorder.Udp, PacketRecorder.Udp, PacketRecorder.Esp],
-            wire.Read().Where(static p => p is PacketRecorder.Udp or PacketRecorder.Esp));
+            wire.Read().Where(static p => p is PacketRecorder.Udp or PacketRecorder.Esp)
+        );
     }
 
     [Fact]

@@ -73,14 +73,24 @@ public sealed class ClientAddressTests : IAsyncDisposable
     [Fact]
     public async Task KeptAddress_InANetworkWithoutIPv4_ReachesTheTask()
     {
-        _hosts.Change = static n => Keep(n with
-        {
-            Subnets = [n.Subnets[1]],
-            BalancerAddresses = [n.BalancerAddresses[1]],
-            Endpoints = [.. n.Endpoints.Select(static e => e with { Addresses = [e.Addresses[1]] })],
-            Peers = [.. n.Peers.Select(static p => p with { Addresses = [p.Addresses[1]] })],
-            Services = [new OverlayService("web", [], [.. n.Services[0].Backends.Select(static b => b with { Addresses = [b.Addresses[1]] })])],
-        });
+        _hosts.Change = static n =>
+            Keep(
+                n with
+                {
+                    Subnets = [n.Subnets[1]],
+                    BalancerAddresses = [n.BalancerAddresses[1]],
+                    Endpoints = [.. n.Endpoints.Select(static e => e with { Addresses = [e.Addresses[1]] })],
+                    Peers = [.. n.Peers.Select(static p => p with { Addresses = [p.Addresses[1]] })],
+                    Services =
+                    [
+                        new OverlayService(
+                            "web",
+                            [],
+                            [.. n.Services[0].Backends.Select(static b => b with { Addresses = [b.Addresses[1]] })]
+                        ),
+                    ],
+                }
+            );
         _hosts.Apply();
 
         (_, string seen) = await OverlayHosts.AskAsync(Client.Namespace, WithoutTask.AddressV6, OverlayHosts.PublishedPort);
@@ -93,14 +103,27 @@ public sealed class ClientAddressTests : IAsyncDisposable
     public async Task KeptAddress_WithOneClientPortForTwoHosts_HasTwoConnections()
     {
         _hosts.Apply();
-        foreach (Host[] order in (Host[][])[[WithTask, WithoutTask], [WithoutTask, WithTask]])
+        foreach (
+            Host[] order in (Host[][])
+                [
+                    [WithTask, WithoutTask],
+                    [WithoutTask, WithTask],
+                ]
+        )
         {
             foreach ((bool isIPv6, bool isUdp) in Kinds())
             {
-                using Socket first = Bind(isIPv6, isUdp, ++_lastPort), second = Bind(isIPv6, isUdp, _lastPort);
+                using Socket first = Bind(isIPv6, isUdp, ++_lastPort),
+                    second = Bind(isIPv6, isUdp, _lastPort);
 
-                Assert.Equal(Expected(Client, order[0], isIPv6, true), (await OverlayHosts.AskAsync(first, PortOf(order[0], isIPv6))).Client);
-                Assert.Equal(Expected(Client, order[1], isIPv6, true), (await OverlayHosts.AskAsync(second, PortOf(order[1], isIPv6))).Client);
+                Assert.Equal(
+                    Expected(Client, order[0], isIPv6, true),
+                    (await OverlayHosts.AskAsync(first, PortOf(order[0], isIPv6))).Client
+                );
+                Assert.Equal(
+                    Expected(Client, order[1], isIPv6, true),
+                    (await OverlayHosts.AskAsync(second, PortOf(order[1], isIPv6))).Client
+                );
                 Assert.Equal(_task.Name, (await OverlayHosts.AskAsync(first)).Task);
             }
         }
@@ -154,7 +177,8 @@ public sealed class ClientAddressTests : IAsyncDisposable
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
         // The host of the task has an older version.
-        _hosts.Change = n => n.Endpoints.Count > 0 ? n : n with { KeptAddresses = Keep(n).KeptAddresses! with { ExceptTasks = _task.Addresses } };
+        _hosts.Change = n =>
+            n.Endpoints.Count > 0 ? n : n with { KeptAddresses = Keep(n).KeptAddresses! with { ExceptTasks = _task.Addresses } };
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
@@ -163,7 +187,11 @@ public sealed class ClientAddressTests : IAsyncDisposable
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
-        _hosts.Change = static n => Keep(n) with { Ports = [.. n.Ports.Select(static p => p with { IsLocal = true, IsTranslated = true })] };
+        _hosts.Change = static n =>
+            Keep(n) with
+            {
+                Ports = [.. n.Ports.Select(static p => p with { IsLocal = true, IsTranslated = true })],
+            };
         _hosts.Apply();
         await AssertSeenAsync(Client, WithTask, isKept: false);
     }
@@ -177,7 +205,10 @@ public sealed class ClientAddressTests : IAsyncDisposable
         Assert.Empty(WithTask.Networking.Apply(_hosts.Desired(WithTask)).Changes);
 
         uint id = _hosts.Desired(WithTask).Networks[0].Id;
-        foreach (string damage in (string[])["nft flush ruleset", $"ip link del vx{id}", "ip link del br0", "sysctl -qw net.ipv4.conf.br0.rp_filter=1"])
+        foreach (
+            string damage in (string[])
+                ["nft flush ruleset", $"ip link del vx{id}", "ip link del br0", "sysctl -qw net.ipv4.conf.br0.rp_filter=1"]
+        )
         {
             using (NetworkNamespace inside = NetworkNamespace.OpenNamed(_hosts.SandboxOf(WithTask)))
             {
@@ -194,17 +225,20 @@ public sealed class ClientAddressTests : IAsyncDisposable
         Assert.Equal(0, WithTask.Networking.GetStatistics().Sum(static s => s.Connections));
     }
 
-    private static OverlayNetwork Keep(OverlayNetwork network) => network with
-    {
-        KeptAddresses = new KeptAddresses([.. network.Peers.TakeLast(2).Select(static balancer => OverlayPlan.LinkAddressOf(balancer.Addresses))]),
-    };
+    private static OverlayNetwork Keep(OverlayNetwork network) =>
+        network with
+        {
+            KeptAddresses = new KeptAddresses([
+                .. network.Peers.TakeLast(2).Select(static balancer => OverlayPlan.LinkAddressOf(balancer.Addresses)),
+            ]),
+        };
 
     private static (bool IsIPv6, bool IsUdp)[] Kinds() => [(false, false), (false, true), (true, false), (true, true)];
 
     private static IPEndPoint PortOf(Host host, bool isIPv6) => new(isIPv6 ? host.AddressV6 : host.Address, OverlayHosts.PublishedPort);
 
-    private string Expected(Host client, Host called, bool isIPv6, bool isKept) => isKept && IsSupported
-        ? $"{PortOf(client, isIPv6).Address}" : $"{(isIPv6 ? "fd00:1::" : "10.0.1.")}{200 + called.Number}";
+    private string Expected(Host client, Host called, bool isIPv6, bool isKept) =>
+        isKept && IsSupported ? $"{PortOf(client, isIPv6).Address}" : $"{(isIPv6 ? "fd00:1::" : "10.0.1.")}{200 + called.Number}";
 
     private async Task AssertSeenAsync(Host client, Host called, bool isKept)
     {
@@ -212,16 +246,24 @@ public sealed class ClientAddressTests : IAsyncDisposable
         {
             // Each request has a new port. Otherwise a UDP packet could belong to an earlier connection.
             using Socket socket = Bind(isIPv6, isUdp, ++_lastPort, client);
-            Assert.Equal((_task.Name, Expected(client, called, isIPv6, isKept)), await OverlayHosts.AskAsync(socket, PortOf(called, isIPv6)));
+            Assert.Equal(
+                (_task.Name, Expected(client, called, isIPv6, isKept)),
+                await OverlayHosts.AskAsync(socket, PortOf(called, isIPv6))
+            );
         }
     }
 
-    private Socket Bind(bool isIPv6, bool isUdp, int port, Host? client = null) => (client ?? Client).Namespace.Run(() =>
-    {
-        IPAddress any = isIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
-        var socket = new Socket(any.AddressFamily, isUdp ? SocketType.Dgram : SocketType.Stream, isUdp ? ProtocolType.Udp : ProtocolType.Tcp);
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
-        socket.Bind(new IPEndPoint(any, port));
-        return socket;
-    });
+    private Socket Bind(bool isIPv6, bool isUdp, int port, Host? client = null) =>
+        (client ?? Client).Namespace.Run(() =>
+        {
+            IPAddress any = isIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+            var socket = new Socket(
+                any.AddressFamily,
+                isUdp ? SocketType.Dgram : SocketType.Stream,
+                isUdp ? ProtocolType.Udp : ProtocolType.Tcp
+            );
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
+            socket.Bind(new IPEndPoint(any, port));
+            return socket;
+        });
 }

@@ -34,7 +34,9 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
         using var stop = new CancellationTokenSource();
         var clock = Stopwatch.StartNew();
         RequestClient[] clients =
-            [.. Enumerable.Range(0, Clients).Select(_ => new RequestClient(a => AskUntil(a, client, isPublished, isKeptAlive, stop.Token)))];
+        [
+            .. Enumerable.Range(0, Clients).Select(_ => new RequestClient(a => AskUntil(a, client, isPublished, isKeptAlive, stop.Token))),
+        ];
         Task watch = Task.Run(() => WatchAsync(clients));
         for (int turn = 0; turn < Turns; turn++)
         {
@@ -74,14 +76,14 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
             {
                 await client.CheckAsync();
             }
-        }
-        while (!clients.All(static c => c.End.IsCompletedSuccessfully) && await timer.WaitForNextTickAsync());
+        } while (!clients.All(static c => c.End.IsCompletedSuccessfully) && await timer.WaitForNextTickAsync());
     }
 
     private void AskUntil(RequestClient asker, HostTask client, bool isPublished, bool isKeptAlive, CancellationToken stop)
     {
         IPEndPoint target = isPublished
-            ? new IPEndPoint(_hosts.Hosts[0].Address, OverlayHosts.PublishedPort) : new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port);
+            ? new IPEndPoint(_hosts.Hosts[0].Address, OverlayHosts.PublishedPort)
+            : new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port);
         NetworkNamespace from = isPublished ? _hosts.Hosts[1].Namespace : client.Namespace;
         from.Run(() =>
         {

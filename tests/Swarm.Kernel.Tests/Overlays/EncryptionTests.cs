@@ -35,7 +35,15 @@ public sealed class EncryptionTests : IAsyncDisposable
             return;
         }
 
-        foreach (VxlanKey[] step in (VxlanKey[][])[[keys[0]], [keys[0], keys[1]], [keys[1], keys[0]], [keys[1]]])
+        foreach (
+            VxlanKey[] step in (VxlanKey[][])
+                [
+                    [keys[0]],
+                    [keys[0], keys[1]],
+                    [keys[1], keys[0]],
+                    [keys[1]],
+                ]
+        )
         {
             _hosts.Keys = step;
             _hosts.Apply();
@@ -45,7 +53,8 @@ public sealed class EncryptionTests : IAsyncDisposable
         OverlayHosts.Host other = _hosts.Hosts[1];
         _hosts.Keys = [keys[2]];
         Assert.Empty(other.Networking.Apply(_hosts.Desired(other)).Failures);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => OverlayHosts.AskAsync(client.Namespace, _hosts.Tasks[1].Addresses[0], timeout: OverlayHosts.Lost));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            OverlayHosts.AskAsync(client.Namespace, _hosts.Tasks[1].Addresses[0], timeout: OverlayHosts.Lost)
+        );
     }
 }

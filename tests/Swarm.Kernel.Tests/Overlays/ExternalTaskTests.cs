@@ -17,11 +17,14 @@ public sealed class ExternalTaskTests : IAsyncDisposable
     private const string LinkName = "ext1";
     private static readonly IPAddress Address = IPAddress.Parse("10.0.1.100");
     private static readonly IPAddress OtherServer = IPAddress.Parse("192.0.2.53");
-    private readonly OverlayHosts _hosts = new(2, new HostNetworkingOptions
-    {
-        DrainTime = TimeSpan.Zero,
-        Dns = new DnsServerOptions { Random = RandomNumberGenerator.Fill },
-    });
+    private readonly OverlayHosts _hosts = new(
+        2,
+        new HostNetworkingOptions
+        {
+            DrainTime = TimeSpan.Zero,
+            Dns = new DnsServerOptions { Random = RandomNumberGenerator.Fill },
+        }
+    );
 
     public ValueTask DisposeAsync() => _hosts.DisposeAsync();
 
@@ -31,9 +34,18 @@ public sealed class ExternalTaskTests : IAsyncDisposable
         HostTask web = _hosts.Start(2);
         OverlayHosts.Host host = _hosts.Hosts[0];
         var endpoint = new OverlayEndpoint("box", "", [Address]) { Interface = LinkName, IsExternal = true };
-        _hosts.Change = n => IsOnFirst(n)
-            ? n with { Endpoints = [endpoint], Names = [new DnsTask("box", [Address])], CapturedDnsServers = [OtherServer] }
-            : n with { Peers = [.. n.Peers, new OverlayPeer([Address], host.Address)] };
+        _hosts.Change = n =>
+            IsOnFirst(n)
+                ? n with
+                {
+                    Endpoints = [endpoint],
+                    Names = [new DnsTask("box", [Address])],
+                    CapturedDnsServers = [OtherServer],
+                }
+                : n with
+                {
+                    Peers = [.. n.Peers, new OverlayPeer([Address], host.Address)],
+                };
         _hosts.Apply();
         using NetworkNamespace box = NetworkNamespace.Create();
         using LinkClient inside = box.Run(static () => new LinkClient());
@@ -82,10 +94,17 @@ public sealed class ExternalTaskTests : IAsyncDisposable
             var zone = new DnsZone([new DnsNetwork("engine", [], [new DnsTask("container", [own]), new DnsTask("web", [own])])]);
             (Socket udp, Socket tcp) = box.Run(static () => DnsServer.Listen(new IPEndPoint(IPAddress.Parse("127.0.0.11"), 0)));
             await using var engine = new DnsServer(udp, tcp, zone, new DnsServerOptions { Random = RandomNumberGenerator.Fill });
-            using (Process rules = box.Run(() => Process.Start(
-                "nft",
-                ["table ip engine { chain dns { type nat hook output priority -100; "
-                    + $"ip daddr 127.0.0.11 udp dport 53 dnat to {engine.UdpEndPoint}; }}; }}"])))
+            using (
+                Process rules = box.Run(() =>
+                    Process.Start(
+                        "nft",
+                        [
+                            "table ip engine { chain dns { type nat hook output priority -100; "
+                                + $"ip daddr 127.0.0.11 udp dport 53 dnat to {engine.UdpEndPoint}; }}; }}",
+                        ]
+                    )
+                )
+            )
             {
                 await rules.WaitForExitAsync();
                 Assert.Equal(0, rules.ExitCode);
@@ -93,7 +112,12 @@ public sealed class ExternalTaskTests : IAsyncDisposable
 
             Assert.Equal([own], await NameClient.ResolveAsync(box, "web"));
 
-            var endpoint = new OverlayEndpoint("box", name, [Address]) { Interface = LinkName, IsExternal = true, HasDnsServer = true };
+            var endpoint = new OverlayEndpoint("box", name, [Address])
+            {
+                Interface = LinkName,
+                IsExternal = true,
+                HasDnsServer = true,
+            };
             _hosts.Change = n => IsOnFirst(n) ? n with { Endpoints = [.. n.Endpoints, endpoint] } : n;
             _hosts.Apply();
             Assert.Equal([OverlayHosts.VirtualAddress], await NameClient.ResolveAsync(box, "web"));
@@ -128,8 +152,9 @@ public sealed class ExternalTaskTests : IAsyncDisposable
 
         Assert.Equal(web.Name, (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, second, OverlayHosts.PublishedPort)).Task);
         Assert.Equal(web.Name, (await OverlayHosts.AskAsync(host.Namespace, second, OverlayHosts.PublishedPort)).Task);
-        await Assert.ThrowsAnyAsync<SocketException>(
-            () => OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, host.Address, OverlayHosts.PublishedPort));
+        await Assert.ThrowsAnyAsync<SocketException>(() =>
+            OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, host.Address, OverlayHosts.PublishedPort)
+        );
     }
 
     [Fact]

@@ -63,7 +63,11 @@ public sealed class HistoryTests(ITestOutputHelper output) : IAsyncLifetime
                 Assert.True(networking.Diff(desired) is [], $"{where}: {string.Join("; ", networking.Diff(desired))}");
                 Assert.Equal(
                     desired.Networks.Select(static n => $"{Owner}:{n.Name}.{n.Id}").Order(StringComparer.Ordinal),
-                    NetworkNamespace.GetNames().Where(static n => n.StartsWith(Owner + ":", StringComparison.Ordinal)).Order(StringComparer.Ordinal));
+                    NetworkNamespace
+                        .GetNames()
+                        .Where(static n => n.StartsWith(Owner + ":", StringComparison.Ordinal))
+                        .Order(StringComparer.Ordinal)
+                );
             }
         }
 
@@ -73,7 +77,10 @@ public sealed class HistoryTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private HostNetworks Next(Random random) =>
-        new(IPAddress.Loopback, [.. Enumerable.Range(1, 3).Where(_ => random.Next(3) > 0).Select(n => Network(n, random))]) { Owner = Owner };
+        new(IPAddress.Loopback, [.. Enumerable.Range(1, 3).Where(_ => random.Next(3) > 0).Select(n => Network(n, random))])
+        {
+            Owner = Owner,
+        };
 
     private OverlayNetwork Network(int number, Random random)
     {
@@ -87,30 +94,50 @@ public sealed class HistoryTests(ITestOutputHelper output) : IAsyncLifetime
         string[] tasks = [.. _tasks.Where(_ => random.Next(2) == 0)];
         OverlayService[] services =
         [
-            .. Enumerable.Range(0, random.Next(4)).Select(s => new OverlayService($"s{s}", Addresses(2 + s),
-                [.. Enumerable.Range(10, 6).Where(_ => random.Next(2) == 0).Select(b => new OverlayBackend($"t{b}", Addresses(b)) { Weight = random.Next(3) })])
-            {
-                Persistence = TimeSpan.FromSeconds(60 * random.Next(2)),
-            }),
+            .. Enumerable
+                .Range(0, random.Next(4))
+                .Select(s => new OverlayService(
+                    $"s{s}",
+                    Addresses(2 + s),
+                    [
+                        .. Enumerable
+                            .Range(10, 6)
+                            .Where(_ => random.Next(2) == 0)
+                            .Select(b => new OverlayBackend($"t{b}", Addresses(b)) { Weight = random.Next(3) }),
+                    ]
+                )
+                {
+                    Persistence = TimeSpan.FromSeconds(60 * random.Next(2)),
+                }),
         ];
         return new OverlayNetwork(
             $"n{number}",
             (uint)(5000 + number + (10 * random.Next(2))),
-            isDual ? [IPNetwork.Parse($"10.0.{number}.0/24"), IPNetwork.Parse($"fd00:{number}::/64")] : [IPNetwork.Parse($"10.0.{number}.0/24")],
-            Addresses(200))
+            isDual
+                ? [IPNetwork.Parse($"10.0.{number}.0/24"), IPNetwork.Parse($"fd00:{number}::/64")]
+                : [IPNetwork.Parse($"10.0.{number}.0/24")],
+            Addresses(200)
+        )
         {
             Mtu = random.Next(2) == 0 ? 1450 : 1400,
             IsDirectReturn = random.Next(4) == 0,
             HasUplink = random.Next(2) == 0,
-            Endpoints = [.. tasks.Select(t => new OverlayEndpoint(t, t, Addresses(10 + Array.IndexOf(_tasks, t))) { Interface = $"eth{number}" })],
-            Peers = [.. Enumerable.Range(100, random.Next(5)).Select(p => new OverlayPeer(Addresses(p), new([192, 168, 1, (byte)random.Next(1, 5)])))],
+            Endpoints =
+            [
+                .. tasks.Select(t => new OverlayEndpoint(t, t, Addresses(10 + Array.IndexOf(_tasks, t))) { Interface = $"eth{number}" }),
+            ],
+            Peers =
+            [
+                .. Enumerable
+                    .Range(100, random.Next(5))
+                    .Select(p => new OverlayPeer(Addresses(p), new([192, 168, 1, (byte)random.Next(1, 5)]))),
+            ],
             Services = services,
             Ports =
             [
-                .. services.Where(_ => random.Next(2) == 0).Select(s => new PublishedPort(IpvsProtocol.Tcp, PortOf(number, s), s.Name, 80)
-                {
-                    IsLocal = random.Next(4) == 0,
-                }),
+                .. services
+                    .Where(_ => random.Next(2) == 0)
+                    .Select(s => new PublishedPort(IpvsProtocol.Tcp, PortOf(number, s), s.Name, 80) { IsLocal = random.Next(4) == 0 }),
             ],
         };
     }

@@ -84,10 +84,8 @@ public sealed class KilledProgramTests : IDisposable
     private Process Run(string arguments)
     {
         string program = Path.Combine(AppContext.BaseDirectory, "..", "..", "swarm-net", "release", "swarm-net");
-        return _host.Run(() => Process.Start(new ProcessStartInfo(program, arguments) 
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!);
+        return _host.Run(() =>
+            Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!
+        );
     }
 }

@@ -29,7 +29,8 @@ public sealed partial class NetworkingDocumentTests
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
             };
-            start.Environment["PATH"] = Path.Combine(root, "artifacts/bin/swarm-net/release") + ":" + Environment.GetEnvironmentVariable("PATH");
+            start.Environment["PATH"] =
+                Path.Combine(root, "artifacts/bin/swarm-net/release") + ":" + Environment.GetEnvironmentVariable("PATH");
             using Process process = host.Run(() => Process.Start(start)!);
             string output = process.StandardOutput.ReadToEnd();
             Assert.Equal("", process.StandardError.ReadToEnd());

@@ -82,17 +82,20 @@ public sealed class OnDemandTests : IAsyncDisposable
     [Fact]
     public async Task LastTask_IsDisabledUnderLoad_NoClientIsRefused()
     {
-        HostTask client = Start(balancer: null), task = _hosts.Start(1);
+        HostTask client = Start(balancer: null),
+            task = _hosts.Start(1);
         First.Networking.Apply(_hosts.Desired(First));
         using var stop = new CancellationTokenSource();
-        var load = new RequestClient(asker => client.Namespace.Run(() =>
-        {
-            while (!stop.IsCancellationRequested)
+        var load = new RequestClient(asker =>
+            client.Namespace.Run(() =>
             {
-                using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-                asker.Ask(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port));
-            }
-        }));
+                while (!stop.IsCancellationRequested)
+                {
+                    using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+                    asker.Ask(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port));
+                }
+            })
+        );
         await Eventually.TrueAsync(() => load.Answered > 0 || load.End.IsCompleted);
 
         task.Weight = 0;
@@ -109,8 +112,12 @@ public sealed class OnDemandTests : IAsyncDisposable
     // IPVS refuses with ICMP. A client in the same kernel receives it during its call of connect, and then ignores it. Other clients would fail.
     private static void AssertNotRefused(HostTask client)
     {
-        string[][] icmp = client.Namespace.Run(static () => File.ReadLines("/proc/thread-self/net/snmp")
-            .Where(static l => l.StartsWith("Icmp:", StringComparison.Ordinal)).Select(static l => l.Split(' ')).ToArray());
+        string[][] icmp = client.Namespace.Run(static () =>
+            File.ReadLines("/proc/thread-self/net/snmp")
+                .Where(static l => l.StartsWith("Icmp:", StringComparison.Ordinal))
+                .Select(static l => l.Split(' '))
+                .ToArray()
+        );
         Assert.Equal("0", icmp[1][Array.IndexOf(icmp[0], "InDestUnreachs")]);
     }
 

@@ -44,8 +44,12 @@ internal sealed class OverlayHosts : IAsyncDisposable
             int net0 = links.FindLink("net0")!.Index;
             var address = new IPAddress([192, 168, 50, (byte)number]);
             var up = new LinkSettings { IsUp = true };
-            links.Apply(b => b.SetLink(1, up).SetLink(net0, up)
-                .AddAddress(new LinkAddress(net0, address, 24)).AddAddress(new LinkAddress(net0, AddressV6(number), 64)));
+            links.Apply(b =>
+                b.SetLink(1, up)
+                    .SetLink(net0, up)
+                    .AddAddress(new LinkAddress(net0, address, 24))
+                    .AddAddress(new LinkAddress(net0, AddressV6(number), 64))
+            );
             Hosts.Add(new Host(number, address, ns, ns.Run(() => new HostNetworking(options))));
         }
     }
@@ -85,7 +89,13 @@ internal sealed class OverlayHosts : IAsyncDisposable
     }
 
     /// <summary>Gets the desired state of a host.</summary>
-    public HostNetworks Desired(Host host) => new(host.Address, [Change(Network(host))]) { Owner = _mark + host.Number, Keys = Keys, TunnelPort = TunnelPort };
+    public HostNetworks Desired(Host host) =>
+        new(host.Address, [Change(Network(host))])
+        {
+            Owner = _mark + host.Number,
+            Keys = Keys,
+            TunnelPort = TunnelPort,
+        };
 
     /// <summary>Gets the name of the namespace of the network on a host.</summary>
     public string SandboxOf(Host host) => $"{Desired(host).Owner}:back.{Desired(host).Networks[0].Id}";
@@ -113,7 +123,12 @@ internal sealed class OverlayHosts : IAsyncDisposable
     /// <summary>Sends a request from a namespace, with a new connection.</summary>
     /// <returns>The name of the task that responded, and the address of the client as the task saw it.</returns>
     public static async Task<(string Task, string Client)> AskAsync(
-        NetworkNamespace from, IPAddress address, ushort port = TaskServer.Port, bool isUdp = false, TimeSpan? timeout = null)
+        NetworkNamespace from,
+        IPAddress address,
+        ushort port = TaskServer.Port,
+        bool isUdp = false,
+        TimeSpan? timeout = null
+    )
     {
         using Socket socket = Open(from, address, isUdp);
         return await AskAsync(socket, new IPEndPoint(address, port), timeout);
@@ -137,7 +152,12 @@ internal sealed class OverlayHosts : IAsyncDisposable
     /// <summary>Sends several requests, each with a new connection.</summary>
     /// <returns>The number of responses from each task.</returns>
     public static async Task<SortedDictionary<string, int>> CountAsync(
-        NetworkNamespace from, IPAddress address, int times, ushort port = TaskServer.Port, bool isUdp = false)
+        NetworkNamespace from,
+        IPAddress address,
+        int times,
+        ushort port = TaskServer.Port,
+        bool isUdp = false
+    )
     {
         // If a port is used again within a short time, its packets belong to the old connection and go to the same task. All sockets stay
         // open, so that each has a different port.
@@ -165,37 +185,50 @@ internal sealed class OverlayHosts : IAsyncDisposable
         return counts;
     }
 
-    private static Socket Open(NetworkNamespace from, IPAddress address, bool isUdp) => from.Run(() => isUdp
-        ? new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp)
-        : new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp));
+    private static Socket Open(NetworkNamespace from, IPAddress address, bool isUdp) =>
+        from.Run(() =>
+            isUdp
+                ? new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp)
+                : new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
+        );
 
-    private OverlayNetwork Network(Host host) => new(
-        "back", 4097 + (uint)_number, [IPNetwork.Parse("10.0.1.0/24"), IPNetwork.Parse("fd00:1::/64")], Balancer(host))
-    {
-        Endpoints =
-        [
-            .. _tasks.Where(t => t.Host == host.Number).Select(static t => new OverlayEndpoint(t.Name, t.NamespaceName, t.Addresses) { IsDefaultRoute = true }),
-        ],
-        Peers =
-        [
-            .. _tasks.Where(t => t.Host != host.Number).Select(t => new OverlayPeer(t.Addresses, Hosts[t.Host - 1].Address)),
-            .. Hosts.Where(h => h != host).Select(static h => new OverlayPeer(Balancer(h), h.Address)),
-        ],
-        Services =
-        [
-            new OverlayService("web", [VirtualAddress, VirtualAddressV6],
-                [.. _tasks.Where(static t => t.IsServing).Select(static t => new OverlayBackend(t.Name, t.Addresses) { Weight = t.Weight })]),
-        ],
-        Ports =
-        [
-            new PublishedPort(IpvsProtocol.Tcp, PublishedPort, "web", TaskServer.Port),
-            new PublishedPort(IpvsProtocol.Udp, PublishedPort, "web", TaskServer.Port),
-        ],
-    };
+    private OverlayNetwork Network(Host host) =>
+        new("back", 4097 + (uint)_number, [IPNetwork.Parse("10.0.1.0/24"), IPNetwork.Parse("fd00:1::/64")], Balancer(host))
+        {
+            Endpoints =
+            [
+                .. _tasks
+                    .Where(t => t.Host == host.Number)
+                    .Select(static t => new OverlayEndpoint(t.Name, t.NamespaceName, t.Addresses) { IsDefaultRoute = true }),
+            ],
+            Peers =
+            [
+                .. _tasks.Where(t => t.Host != host.Number).Select(t => new OverlayPeer(t.Addresses, Hosts[t.Host - 1].Address)),
+                .. Hosts.Where(h => h != host).Select(static h => new OverlayPeer(Balancer(h), h.Address)),
+            ],
+            Services =
+            [
+                new OverlayService(
+                    "web",
+                    [VirtualAddress, VirtualAddressV6],
+                    [
+                        .. _tasks
+                            .Where(static t => t.IsServing)
+                            .Select(static t => new OverlayBackend(t.Name, t.Addresses) { Weight = t.Weight }),
+                    ]
+                ),
+            ],
+            Ports =
+            [
+                new PublishedPort(IpvsProtocol.Tcp, PublishedPort, "web", TaskServer.Port),
+                new PublishedPort(IpvsProtocol.Udp, PublishedPort, "web", TaskServer.Port),
+            ],
+        };
 
     private static IPAddress AddressV6(int host) => IPAddress.Parse($"fd00:50::{host}");
 
-    private static IPAddress[] Balancer(Host host) => [new([10, 0, 1, (byte)(200 + host.Number)]), IPAddress.Parse($"fd00:1::{200 + host.Number}")];
+    private static IPAddress[] Balancer(Host host) =>
+        [new([10, 0, 1, (byte)(200 + host.Number)]), IPAddress.Parse($"fd00:1::{200 + host.Number}")];
 
     internal sealed record Host(int Number, IPAddress Address, NetworkNamespace Namespace, HostNetworking Networking)
     {

@@ -15,11 +15,14 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// </summary>
 public sealed class OverlayTests : IAsyncDisposable
 {
-    private readonly OverlayHosts _hosts = new(2, new HostNetworkingOptions
-    {
-        DrainTime = TimeSpan.Zero,
-        Dns = new DnsServerOptions { Random = RandomNumberGenerator.Fill },
-    });
+    private readonly OverlayHosts _hosts = new(
+        2,
+        new HostNetworkingOptions
+        {
+            DrainTime = TimeSpan.Zero,
+            Dns = new DnsServerOptions { Random = RandomNumberGenerator.Fill },
+        }
+    );
 
     public ValueTask DisposeAsync() => _hosts.DisposeAsync();
 
@@ -65,12 +68,24 @@ public sealed class OverlayTests : IAsyncDisposable
         {
             foreach (IPAddress address in (IPAddress[])[first.Address, IPAddress.Loopback])
             {
-                Assert.Equal([5, 5], (await OverlayHosts.CountAsync(first.Namespace, address, 10, OverlayHosts.PublishedPort, isUdp)).Values);
+                Assert.Equal(
+                    [5, 5],
+                    (await OverlayHosts.CountAsync(first.Namespace, address, 10, OverlayHosts.PublishedPort, isUdp)).Values
+                );
             }
 
-            Assert.Equal([5, 5], (await OverlayHosts.CountAsync(second.Namespace, first.Address, 10, OverlayHosts.PublishedPort, isUdp)).Values);
-            Assert.Equal([5, 5], (await OverlayHosts.CountAsync(second.Namespace, first.AddressV6, 10, OverlayHosts.PublishedPort, isUdp)).Values);
-            Assert.Equal([5, 5], (await OverlayHosts.CountAsync(tasks[0].Namespace, second.Address, 10, OverlayHosts.PublishedPort, isUdp)).Values);
+            Assert.Equal(
+                [5, 5],
+                (await OverlayHosts.CountAsync(second.Namespace, first.Address, 10, OverlayHosts.PublishedPort, isUdp)).Values
+            );
+            Assert.Equal(
+                [5, 5],
+                (await OverlayHosts.CountAsync(second.Namespace, first.AddressV6, 10, OverlayHosts.PublishedPort, isUdp)).Values
+            );
+            Assert.Equal(
+                [5, 5],
+                (await OverlayHosts.CountAsync(tasks[0].Namespace, second.Address, 10, OverlayHosts.PublishedPort, isUdp)).Values
+            );
         }
     }
 
@@ -92,7 +107,10 @@ public sealed class OverlayTests : IAsyncDisposable
             Assert.Equal(isDirect, client.Addresses.Any(a => a.ToString() == seen));
         }
 
-        Assert.Equal([5, 5], (await OverlayHosts.CountAsync(_hosts.Hosts[1].Namespace, _hosts.Hosts[0].Address, 10, OverlayHosts.PublishedPort)).Values);
+        Assert.Equal(
+            [5, 5],
+            (await OverlayHosts.CountAsync(_hosts.Hosts[1].Namespace, _hosts.Hosts[0].Address, 10, OverlayHosts.PublishedPort)).Values
+        );
     }
 
     [Fact]
@@ -106,7 +124,10 @@ public sealed class OverlayTests : IAsyncDisposable
         (OverlayHosts.Host client, OverlayHosts.Host host) = (_hosts.Hosts[0], _hosts.Hosts[1]);
         for (int i = 0; i < 4; i++)
         {
-            Assert.Equal((local.Name, $"{client.Address}"), await OverlayHosts.AskAsync(client.Namespace, host.Address, OverlayHosts.PublishedPort));
+            Assert.Equal(
+                (local.Name, $"{client.Address}"),
+                await OverlayHosts.AskAsync(client.Namespace, host.Address, OverlayHosts.PublishedPort)
+            );
         }
     }
 
@@ -129,7 +150,7 @@ public sealed class OverlayTests : IAsyncDisposable
 
         // If IPVS also tracks the connection, the first packet after the removal of the task is lost.
         string next = "";
-        for (long start = Stopwatch.GetTimestamp(); next.Length == 0 && Stopwatch.GetElapsedTime(start) < TestLimits.Hang;)
+        for (long start = Stopwatch.GetTimestamp(); next.Length == 0 && Stopwatch.GetElapsedTime(start) < TestLimits.Hang; )
         {
             try
             {
@@ -173,7 +194,9 @@ public sealed class OverlayTests : IAsyncDisposable
         client.IsServing = false;
         _hosts.Apply();
         using Socket socket = client.Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
-        await Assert.ThrowsAnyAsync<Exception>(() => OverlayHosts.AskAsync(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port)));
+        await Assert.ThrowsAnyAsync<Exception>(() =>
+            OverlayHosts.AskAsync(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port))
+        );
 
         HostTask first = _hosts.Start(2);
         _hosts.Apply();
@@ -188,7 +211,11 @@ public sealed class OverlayTests : IAsyncDisposable
         client.IsServing = false;
         _hosts.Start(1);
         _hosts.Start(2);
-        _hosts.Change = static n => n with { Services = [.. n.Services.Select(static s => s with { Persistence = TimeSpan.FromMinutes(5) })] };
+        _hosts.Change = static n =>
+            n with
+            {
+                Services = [.. n.Services.Select(static s => s with { Persistence = TimeSpan.FromMinutes(5) })],
+            };
         _hosts.Apply();
 
         Assert.Single(await OverlayHosts.CountAsync(client.Namespace, OverlayHosts.VirtualAddress, 6));
@@ -227,7 +254,8 @@ public sealed class OverlayTests : IAsyncDisposable
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(2)];
         _hosts.Apply();
-        using Socket socket = tasks[0].Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
+        using Socket socket = tasks[0]
+            .Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
         socket.DontFragment = true;
         await socket.ConnectAsync(tasks[1].Addresses[0], TaskServer.Port);
         byte[] answer = new byte[100];
@@ -236,7 +264,9 @@ public sealed class OverlayTests : IAsyncDisposable
         // This is 1,450 bytes with the IP and UDP headers.
         await socket.SendAsync(new byte[1422], limit.Token);
         Assert.True(await socket.ReceiveAsync(answer, limit.Token) > 0);
-        SocketException tooLong = await Assert.ThrowsAsync<SocketException>(async () => await socket.SendAsync(new byte[1423], limit.Token));
+        SocketException tooLong = await Assert.ThrowsAsync<SocketException>(async () =>
+            await socket.SendAsync(new byte[1423], limit.Token)
+        );
         Assert.Equal(SocketError.MessageSize, tooLong.SocketErrorCode);
     }
 
@@ -248,8 +278,9 @@ public sealed class OverlayTests : IAsyncDisposable
         Assert.Equal([2, 2], (await OverlayHosts.CountAsync(tasks[0].Namespace, OverlayHosts.VirtualAddress, 4)).Values);
 
         _hosts.SetCable(2, isUp: false);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(
-            () => OverlayHosts.AskAsync(tasks[0].Namespace, tasks[1].Addresses[0], timeout: OverlayHosts.Lost));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+            OverlayHosts.AskAsync(tasks[0].Namespace, tasks[1].Addresses[0], timeout: OverlayHosts.Lost)
+        );
         Assert.Equal(tasks[1].Name, (await OverlayHosts.AskAsync(tasks[1].Namespace, tasks[1].Addresses[0])).Task);
 
         _hosts.SetCable(2, isUp: true);
@@ -267,12 +298,21 @@ public sealed class OverlayTests : IAsyncDisposable
 
         Assert.Equal(task.Name, (await OverlayHosts.AskAsync(task.Namespace, OverlayHosts.VirtualAddress)).Task);
         Assert.Equal("other", (await OverlayHosts.AskAsync(hosts.Task.Namespace, OverlayHosts.VirtualAddress)).Task);
-        Assert.Equal(task.Name, (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort)).Task);
-        Assert.Equal("other", (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort + 1)).Task);
+        Assert.Equal(
+            task.Name,
+            (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort)).Task
+        );
+        Assert.Equal(
+            "other",
+            (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort + 1)).Task
+        );
         Assert.Empty(_hosts.Hosts[0].Networking.Repair().Changes);
         Assert.Empty(hosts.Clear().Failures);
         Assert.Empty(_hosts.Hosts[0].Networking.Repair().Changes);
-        Assert.Equal(task.Name, (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort)).Task);
+        Assert.Equal(
+            task.Name,
+            (await OverlayHosts.AskAsync(_hosts.Hosts[0].Namespace, _hosts.Hosts[0].Address, OverlayHosts.PublishedPort)).Task
+        );
     }
 
     [Fact]
@@ -292,12 +332,17 @@ public sealed class OverlayTests : IAsyncDisposable
             }
 
             var answers = new Dictionary<string, int>(StringComparer.Ordinal);
-            using var http = new HttpClient(new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.Zero, ConnectCallback = ConnectAsync });
+            using var http = new HttpClient(
+                new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.Zero, ConnectCallback = ConnectAsync }
+            );
             while (answers.Count < 3 || answers.Values.Sum() < 30)
             {
                 try
                 {
-                    string answer = await http.GetStringAsync(new Uri($"http://{OverlayHosts.VirtualAddress}/"), TestContext.Current.CancellationToken);
+                    string answer = await http.GetStringAsync(
+                        new Uri($"http://{OverlayHosts.VirtualAddress}/"),
+                        TestContext.Current.CancellationToken
+                    );
                     answers[answer] = answers.GetValueOrDefault(answer) + 1;
                 }
                 catch (HttpRequestException)
@@ -317,7 +362,8 @@ public sealed class OverlayTests : IAsyncDisposable
 
         async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
         {
-            Socket socket = tasks[0].Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+            Socket socket = tasks[0]
+                .Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
             await socket.ConnectAsync(OverlayHosts.VirtualAddress, 80, cancellationToken);
             return new NetworkStream(socket, ownsSocket: true);
         }

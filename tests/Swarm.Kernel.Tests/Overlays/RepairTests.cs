@@ -71,7 +71,9 @@ public sealed class RepairTests : IAsyncDisposable
         host.Namespace.Run(static () => Shell("nft flush ruleset 2>/dev/null; iptables-legacy -t nat -F; true"));
         NetworkingReport report = await repaired.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
 
-        Assert.Single(report.Changes, static c => c.StartsWith("host: ", StringComparison.Ordinal) && c.Contains("rules for IPv4", StringComparison.Ordinal));
+        Assert.Single(report.Changes, static c =>
+            c.StartsWith("host: ", StringComparison.Ordinal) && c.Contains("rules for IPv4", StringComparison.Ordinal)
+        );
         Assert.Equal("web.1", (await OverlayHosts.AskAsync(host.Namespace, host.Address, OverlayHosts.PublishedPort)).Task);
         await stop.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
@@ -89,16 +91,22 @@ public sealed class RepairTests : IAsyncDisposable
         bool isIpvs = host.Networking.Balancer == BalancerKind.Ipvs;
         using (NetworkNamespace inside = NetworkNamespace.OpenNamed(_hosts.SandboxOf(host)))
         {
-            inside.Run(() => Shell(isIpvs
-                ? $"nft flush chain ip {owner} mark-input 2>/dev/null || iptables-legacy -t mangle -F {owner.ToUpperInvariant()}-INPUT"
-                : $"nft flush chain ip {owner} translate-arriving 2>/dev/null || iptables-legacy -t nat -F"));
+            inside.Run(() =>
+                Shell(
+                    isIpvs
+                        ? $"nft flush chain ip {owner} mark-input 2>/dev/null || iptables-legacy -t mangle -F {owner.ToUpperInvariant()}-INPUT"
+                        : $"nft flush chain ip {owner} translate-arriving 2>/dev/null || iptables-legacy -t nat -F"
+                )
+            );
         }
 
         // With IPVS, published ports do not need a map, so they never miss their rule.
         Task<(string Task, string Client)>[] requests =
         [
             OverlayHosts.AskAsync(task.Namespace, OverlayHosts.VirtualAddress),
-            .. isIpvs ? [] : (Task<(string Task, string Client)>[])[OverlayHosts.AskAsync(host.Namespace, host.Address, OverlayHosts.PublishedPort)],
+            .. isIpvs
+                ? []
+                : (Task<(string Task, string Client)>[])[OverlayHosts.AskAsync(host.Namespace, host.Address, OverlayHosts.PublishedPort)],
         ];
         Assert.Single(host.Networking.Repair().Changes);
 
@@ -113,7 +121,8 @@ public sealed class RepairTests : IAsyncDisposable
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(1)];
         _hosts.Apply();
         OverlayHosts.Host host = _hosts.Hosts[0];
-        using Socket connection = tasks[0].Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        using Socket connection = tasks[0]
+            .Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
         (string task, _) = await OverlayHosts.AskAsync(connection, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port));
 
         // Simulates kill -9: disposal only releases the ports, and the kernel keeps its configuration.
@@ -121,7 +130,8 @@ public sealed class RepairTests : IAsyncDisposable
         if (isEarlierVersion)
         {
             // Earlier versions named the namespace only after the network.
-            string former = $"/run/netns/{_hosts.Desired(host).Owner}:back", current = $"/run/netns/{_hosts.SandboxOf(host)}";
+            string former = $"/run/netns/{_hosts.Desired(host).Owner}:back",
+                current = $"/run/netns/{_hosts.SandboxOf(host)}";
             Shell($"touch {former}; mount --bind {current} {former}; umount {current}; rm {current}");
         }
 
@@ -150,7 +160,9 @@ public sealed class RepairTests : IAsyncDisposable
             Exception failure = Assert.Single(host.Networking.Apply(_hosts.Desired(host)).Failures);
             string said = $"Port {OverlayHosts.PublishedPort}/tcp of this host is not published: another program uses it";
             Assert.Contains(said, failure.Message, StringComparison.Ordinal);
-            using Socket client = host.Namespace.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+            using Socket client = host.Namespace.Run(static () =>
+                new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+            );
             await client.ConnectAsync(new IPEndPoint(host.Address, OverlayHosts.PublishedPort));
             using Socket accepted = await other.AcceptAsync();
         }
@@ -173,7 +185,9 @@ public sealed class RepairTests : IAsyncDisposable
 
         NetworkingReport report = host.Networking.Apply(_hosts.Desired(host));
 
-        Assert.Contains(report.Failures, f => f.Message.Contains($"{task.NamespaceName} already has a link with this name", StringComparison.Ordinal));
+        Assert.Contains(report.Failures, f =>
+            f.Message.Contains($"{task.NamespaceName} already has a link with this name", StringComparison.Ordinal)
+        );
         Assert.Equal(before.Link, links.FindLink("eth0"));
         Assert.Equal(before.Addresses, links.GetAddresses());
 
@@ -202,7 +216,9 @@ public sealed class RepairTests : IAsyncDisposable
     {
         OverlayHosts.Host host = _hosts.Hosts[0];
         _hosts.Apply();
-        ArgumentException rejected = Assert.Throws<ArgumentException>(() => host.Networking.Clear(_hosts.Desired(host) with { Owner = "other" }));
+        ArgumentException rejected = Assert.Throws<ArgumentException>(() =>
+            host.Networking.Clear(_hosts.Desired(host) with { Owner = "other" })
+        );
         Assert.Contains("Create another instance for the owner 'other'", rejected.Message, StringComparison.Ordinal);
         Assert.Empty(host.Networking.Repair().Changes);
     }

@@ -32,7 +32,11 @@ public sealed class SctpTests : IAsyncDisposable
         HostTask client = _hosts.Start(1, "client");
         client.IsServing = false;
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(2)];
-        _hosts.Change = static n => n with { Ports = [new PublishedPort(IpvsProtocol.Sctp, OverlayHosts.PublishedPort, "web", TaskServer.Port)] };
+        _hosts.Change = static n =>
+            n with
+            {
+                Ports = [new PublishedPort(IpvsProtocol.Sctp, OverlayHosts.PublishedPort, "web", TaskServer.Port)],
+            };
         _hosts.Apply();
         Socket[] servers = [.. tasks.Select(static t => Listen(t.Namespace))];
         try
@@ -49,10 +53,10 @@ public sealed class SctpTests : IAsyncDisposable
         }
     }
 
-    private static Socket Listen(NetworkNamespace ns) => ns.Run(static () => new Socket(AddressFamily.Packet, SocketType.Raw, s_arriving)
-    {
-        ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds,
-    });
+    private static Socket Listen(NetworkNamespace ns) =>
+        ns.Run(static () =>
+            new Socket(AddressFamily.Packet, SocketType.Raw, s_arriving) { ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds }
+        );
 
     // Checks that a task receives exactly its share of the packets, on the correct port.
     private static void Count(Socket server, int desired)
@@ -63,8 +67,7 @@ public sealed class SctpTests : IAsyncDisposable
             do
             {
                 server.Receive(frame);
-            }
-            while (frame[Ethernet + 9] != Sctp);
+            } while (frame[Ethernet + 9] != Sctp);
 
             Assert.Equal(TaskServer.Port, BinaryPrimitives.ReadUInt16BigEndian(frame.AsSpan(Ethernet + HeaderBytes + 2)));
         }

@@ -114,7 +114,12 @@ internal sealed class TaskServer : IDisposable
             byte[] datagram = new byte[2000];
             while (true)
             {
-                SocketReceiveFromResult got = await _udp.ReceiveFromAsync(datagram, SocketFlags.None, new IPEndPoint(IPAddress.IPv6Any, 0), _stop.Token);
+                SocketReceiveFromResult got = await _udp.ReceiveFromAsync(
+                    datagram,
+                    SocketFlags.None,
+                    new IPEndPoint(IPAddress.IPv6Any, 0),
+                    _stop.Token
+                );
                 Interlocked.Increment(ref _answered);
                 await _udp.SendToAsync(Encoding.ASCII.GetBytes($"{Name} {Plain(got.RemoteEndPoint)}\n"), got.RemoteEndPoint);
             }

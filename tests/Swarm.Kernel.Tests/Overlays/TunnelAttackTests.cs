@@ -93,34 +93,45 @@ public sealed class TunnelAttackTests : IAsyncDisposable
     }
 
     // The same configuration as Docker Engine creates.
-    private void StartBridge() => Node.Namespace.Run(() =>
-    {
-        using var links = new LinkClient();
-        links.Apply(static b => b.AddLink("docker0", new BridgeLink(), new LinkSettings { IsUp = true }));
-        int bridge = links.FindLink("docker0")!.Index;
-        links.Apply(b => b
-            .AddAddress(new LinkAddress(bridge, IPAddress.Parse("172.17.0.1"), 16))
-            .AddLink("port", new VethLink("eth0") { PeerNamespace = _container }));
-        links.Apply(b => b.SetLink(links.FindLink("port")!.Index, new LinkSettings { Master = bridge, IsUp = true }));
-        Shell("iptables-legacy -t nat -A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE");
-        _container.Run(static () => Shell("ip addr add 172.17.0.2/16 dev eth0 && ip link set eth0 up && ip route add default via 172.17.0.1"));
-    });
+    private void StartBridge() =>
+        Node.Namespace.Run(() =>
+        {
+            using var links = new LinkClient();
+            links.Apply(static b => b.AddLink("docker0", new BridgeLink(), new LinkSettings { IsUp = true }));
+            int bridge = links.FindLink("docker0")!.Index;
+            links.Apply(b =>
+                b.AddAddress(new LinkAddress(bridge, IPAddress.Parse("172.17.0.1"), 16))
+                    .AddLink("port", new VethLink("eth0") { PeerNamespace = _container })
+            );
+            links.Apply(b => b.SetLink(links.FindLink("port")!.Index, new LinkSettings { Master = bridge, IsUp = true }));
+            Shell("iptables-legacy -t nat -A POSTROUTING -s 172.17.0.0/16 ! -o docker0 -j MASQUERADE");
+            _container.Run(static () =>
+                Shell("ip addr add 172.17.0.2/16 dev eth0 && ip link set eth0 up && ip route add default via 172.17.0.1")
+            );
+        });
 
     private HostNetworks Desired(OverlayHosts.Host host, bool isV6)
     {
         HostNetworks desired = _hosts.Desired(host);
         desired = desired with { Networks = [.. desired.Networks, .. _more(host)] };
-        return !isV6 ? desired : desired with
-        {
-            Address = host.AddressV6,
-            Networks =
-            [
-                .. desired.Networks.Select(n => n with
-                {
-                    Peers = [.. n.Peers.Select(p => p with { Host = _hosts.Hosts.Single(h => h.Address.Equals(p.Host)).AddressV6 })],
-                }),
-            ],
-        };
+        return !isV6
+            ? desired
+            : desired with
+            {
+                Address = host.AddressV6,
+                Networks =
+                [
+                    .. desired.Networks.Select(n =>
+                        n with
+                        {
+                            Peers =
+                            [
+                                .. n.Peers.Select(p => p with { Host = _hosts.Hosts.Single(h => h.Address.Equals(p.Host)).AddressV6 }),
+                            ],
+                        }
+                    ),
+                ],
+            };
     }
 
     private async Task AssertPreventedAsync(bool isV6, HostTask target, Action attack)
@@ -146,23 +157,24 @@ public sealed class TunnelAttackTests : IAsyncDisposable
     }
 
     // Sends a request to the task in a packet of the tunnel.
-    private void Send(NetworkNamespace from, IPAddress to, HostTask target, IPAddress? source = null) => from.Run(() =>
-    {
-        using var socket = new Socket(to.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        if (source is not null)
+    private void Send(NetworkNamespace from, IPAddress to, HostTask target, IPAddress? source = null) =>
+        from.Run(() =>
         {
-            socket.Bind(new IPEndPoint(source, 0));
-        }
+            using var socket = new Socket(to.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            if (source is not null)
+            {
+                socket.Bind(new IPEndPoint(source, 0));
+            }
 
-        try
-        {
-            socket.SendTo(CreatePacket(_hosts.Desired(Node).Networks[0].Id, target), new IPEndPoint(to, _hosts.TunnelPort));
-        }
-        catch (SocketException e) when (e.SocketErrorCode == SocketError.AccessDenied)
-        {
-            // The host rejected the packet.
-        }
-    });
+            try
+            {
+                socket.SendTo(CreatePacket(_hosts.Desired(Node).Networks[0].Id, target), new IPEndPoint(to, _hosts.TunnelPort));
+            }
+            catch (SocketException e) when (e.SocketErrorCode == SocketError.AccessDenied)
+            {
+                // The host rejected the packet.
+            }
+        });
 
     private static byte[] CreatePacket(uint network, HostTask target)
     {

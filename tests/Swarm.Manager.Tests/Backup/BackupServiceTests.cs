@@ -19,54 +19,70 @@ public sealed class BackupServiceTests
     private static readonly BackupOptions Chunks = new() { MaxEntryBytes = 4096, MaxPartBytes = 1024 };
 
     [Fact]
-    public async Task Restore_OfAnyStore_MakesEqualObjectsWithNewVersions() => await Gen.ULong.SampleAsync(
-        async seed =>
-        {
-            await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(seed), at: Then);
-            await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [], seed % 2 == 0 ? Chunks : null);
-
-            RestoreResponse done = await to.RestoreAsync(await from.SaveAsync());
-
-            Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
-            Assert.Equal(((ulong)RandomStore.Content(from.State).Count, 0UL, false), (done.Restored, done.Present, done.Resumed));
-            Assert.All(to.State.All<Service>(), s =>
+    public async Task Restore_OfAnyStore_MakesEqualObjectsWithNewVersions() =>
+        await Gen.ULong.SampleAsync(
+            async seed =>
             {
-                Assert.Equal(s.Meta.Version, s.SpecVersion);
-                Assert.InRange(s.Meta.Version.Index, 2UL, to.State.Index);
-                Assert.True(s.PreviousSpecVersion is null || s.PreviousSpecVersion.Index < s.SpecVersion.Index);
-            });
-            Assert.Equal(0, to.State.Count<ClusterTask>());
-            Assert.Equal(["node-of-new"], to.State.All<Node>().Select(static n => n.Id));
-        },
-        iter: 30);
+                await using BackupWorld from = await BackupWorld.StartAsync(
+                    RandomStore.Cluster("old-one"),
+                    RandomStore.Objects(seed),
+                    at: Then
+                );
+                await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [], seed % 2 == 0 ? Chunks : null);
+
+                RestoreResponse done = await to.RestoreAsync(await from.SaveAsync());
+
+                Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
+                Assert.Equal(((ulong)RandomStore.Content(from.State).Count, 0UL, false), (done.Restored, done.Present, done.Resumed));
+                Assert.All(to.State.All<Service>(), s =>
+                {
+                    Assert.Equal(s.Meta.Version, s.SpecVersion);
+                    Assert.InRange(s.Meta.Version.Index, 2UL, to.State.Index);
+                    Assert.True(s.PreviousSpecVersion is null || s.PreviousSpecVersion.Index < s.SpecVersion.Index);
+                });
+                Assert.Equal(0, to.State.Count<ClusterTask>());
+                Assert.Equal(["node-of-new"], to.State.All<Node>().Select(static n => n.Id));
+            },
+            iter: 30
+        );
 
     [Fact]
-    public async Task Restore_ThatLosesItsLeaderAnywhere_IsFinishedByDoingItAgain() => await Gen.ULong.SampleAsync(
-        async seed =>
-        {
-            await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(seed), at: Then);
-            await using BackupWorld to = await BackupWorld.StartAsync(
-                RandomStore.Cluster("new"), [], new BackupOptions { MaxEntryBytes = 2048, MaxPartBytes = 1024 }, faults: seed);
-            List<BackupPart> parts = await from.SaveAsync();
-            for (bool done = false; !done;)
+    public async Task Restore_ThatLosesItsLeaderAnywhere_IsFinishedByDoingItAgain() =>
+        await Gen.ULong.SampleAsync(
+            async seed =>
             {
-                try
+                await using BackupWorld from = await BackupWorld.StartAsync(
+                    RandomStore.Cluster("old-one"),
+                    RandomStore.Objects(seed),
+                    at: Then
+                );
+                await using BackupWorld to = await BackupWorld.StartAsync(
+                    RandomStore.Cluster("new"),
+                    [],
+                    new BackupOptions { MaxEntryBytes = 2048, MaxPartBytes = 1024 },
+                    faults: seed
+                );
+                List<BackupPart> parts = await from.SaveAsync();
+                for (bool done = false; !done; )
                 {
-                    await to.RestoreAsync(parts);
-                    done = true;
+                    try
+                    {
+                        await to.RestoreAsync(parts);
+                        done = true;
+                    }
+                    catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
+                    {
+                        await to.WaitForLeadershipAsync();
+                    }
                 }
-                catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
-                {
-                    await to.WaitForLeadershipAsync();
-                }
-            }
 
-            Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
-            ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
-            Assert.False(settings.Annotations.Labels.ContainsKey(RestoreRun.UnfinishedLabel));
-            Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
-        },
-        iter: 20);
+                Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
+                ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
+                Assert.False(settings.Annotations.Labels.ContainsKey(RestoreRun.UnfinishedLabel));
+                Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
+            },
+            iter: 20
+        );
 
     [Fact]
     public async Task Restore_IntoANewCluster_ReplacesItsDefaultNetworks()
@@ -77,8 +93,16 @@ public sealed class BackupServiceTests
             var ingress = new Annotations { Name = "ingress" };
             return
             [
-                new Network { Id = prefix + "-ingress", Spec = new NetworkSpec { Annotations = ingress, Ingress = true } },
-                new Network { Id = prefix + "-host", Spec = new NetworkSpec { Annotations = host } },
+                new Network
+                {
+                    Id = prefix + "-ingress",
+                    Spec = new NetworkSpec { Annotations = ingress, Ingress = true },
+                },
+                new Network
+                {
+                    Id = prefix + "-host",
+                    Spec = new NetworkSpec { Annotations = host },
+                },
             ];
         }
 
@@ -110,7 +134,9 @@ public sealed class BackupServiceTests
             Id = "import",
             Spec = new ServiceSpec
             {
-                Annotations = new Annotations { Name = "import" }, Task = new TaskSpec(), ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 },
+                Annotations = new Annotations { Name = "import" },
+                Task = new TaskSpec(),
+                ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 },
             },
         };
         job.JobStatus = JobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp { Seconds = 1 });
@@ -118,12 +144,20 @@ public sealed class BackupServiceTests
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [job]);
         await from.Writer.SubmitAsync(
             "run",
-            tx => tx.Create(new ClusterTask
-            {
-                Id = "task", ServiceId = job.Id, Spec = job.Spec.Task, JobIteration = new ObjectVersion { Index = 1 },
-                DesiredState = TaskState.Complete, Status = new ClusterTaskStatus { State = state },
-            }),
-            TestContext.Current.CancellationToken);
+            tx =>
+                tx.Create(
+                    new ClusterTask
+                    {
+                        Id = "task",
+                        ServiceId = job.Id,
+                        Spec = job.Spec.Task,
+                        JobIteration = new ObjectVersion { Index = 1 },
+                        DesiredState = TaskState.Complete,
+                        Status = new ClusterTaskStatus { State = state },
+                    }
+                ),
+            TestContext.Current.CancellationToken
+        );
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), []);
         await using BackupWorld next = await BackupWorld.StartAsync(RandomStore.Cluster("newer"), []);
 
@@ -150,12 +184,22 @@ public sealed class BackupServiceTests
         ClusterSpec old = from.State.All<Cluster>().Single().Spec;
         Assert.Equal("new", after.Id);
         Assert.Equal(
-            (before.RootCa, before.UnlockKeys, before.NetworkBootstrapKeys), (after.RootCa, after.UnlockKeys, after.NetworkBootstrapKeys));
-        Assert.Equal((old.Dispatcher, old.Orchestration, "team"), (after.Spec.Dispatcher, after.Spec.Orchestration, after.Spec.Annotations.Labels["owner"]));
+            (before.RootCa, before.UnlockKeys, before.NetworkBootstrapKeys),
+            (after.RootCa, after.UnlockKeys, after.NetworkBootstrapKeys)
+        );
         Assert.Equal(
-            (old.CaConfig.NodeCertExpiry, before.Spec.CaConfig.SigningCaKey), (after.Spec.CaConfig.NodeCertExpiry, after.Spec.CaConfig.SigningCaKey));
+            (old.Dispatcher, old.Orchestration, "team"),
+            (after.Spec.Dispatcher, after.Spec.Orchestration, after.Spec.Annotations.Labels["owner"])
+        );
+        Assert.Equal(
+            (old.CaConfig.NodeCertExpiry, before.Spec.CaConfig.SigningCaKey),
+            (after.Spec.CaConfig.NodeCertExpiry, after.Spec.CaConfig.SigningCaKey)
+        );
         Assert.Equal(before.Spec.EncryptionConfig, after.Spec.EncryptionConfig);
-        Assert.Equal((old.Raft.SnapshotInterval, before.Spec.Raft.ElectionTick), (after.Spec.Raft.SnapshotInterval, after.Spec.Raft.ElectionTick));
+        Assert.Equal(
+            (old.Raft.SnapshotInterval, before.Spec.Raft.ElectionTick),
+            (after.Spec.Raft.SnapshotInterval, after.Spec.Raft.ElectionTick)
+        );
     }
 
     [Fact]
@@ -180,14 +224,20 @@ public sealed class BackupServiceTests
         Assert.All(RandomStore.Secrets, s => Assert.Equal(-1, bytes.AsSpan().IndexOf(System.Text.Encoding.UTF8.GetBytes(s))));
         Assert.NotEqual(-1, bytes.AsSpan().IndexOf("host-1"u8));
         Assert.Equal(-1, bytes.AsSpan().IndexOf("task-of-"u8));
-        Assert.Equal(("old-one", "default", from.State.Index, "test 1.0"), (
-            parts[0].Head.ClusterId, parts[0].Head.ClusterName, parts[0].Head.Index, parts[0].Head.Program));
+        Assert.Equal(
+            ("old-one", "default", from.State.Index, "test 1.0"),
+            (parts[0].Head.ClusterId, parts[0].Head.ClusterName, parts[0].Head.Index, parts[0].Head.Program)
+        );
     }
 
     [Fact]
     public async Task Restore_IntoAClusterWithServices_IsRejected_ButForMerge()
     {
-        Service other = new() { Id = "own", Spec = new ServiceSpec { Annotations = new Annotations { Name = "own" } } };
+        Service other = new()
+        {
+            Id = "own",
+            Spec = new ServiceSpec { Annotations = new Annotations { Name = "own" } },
+        };
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(5));
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [other]);
         List<BackupPart> parts = await from.SaveAsync();
@@ -206,12 +256,22 @@ public sealed class BackupServiceTests
     [InlineData("other")]
     public async Task Restore_ClusterHasAnotherCertificateOfTheSameName_KeepsIt(string id)
     {
-        static Secret Certificate(string id, string data) => new()
+        static Secret Certificate(string id, string data) =>
+            new()
+            {
+                Id = id,
+                Internal = true,
+                Spec = new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "https:shop.example" },
+                    Data = ByteString.CopyFromUtf8(data),
+                },
+            };
+        Service shop = new()
         {
-            Id = id, Internal = true,
-            Spec = new SecretSpec { Annotations = new Annotations { Name = "https:shop.example" }, Data = ByteString.CopyFromUtf8(data) },
+            Id = "shop",
+            Spec = new ServiceSpec { Annotations = new Annotations { Name = "shop" } },
         };
-        Service shop = new() { Id = "shop", Spec = new ServiceSpec { Annotations = new Annotations { Name = "shop" } } };
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [Certificate("same", "old"), shop]);
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Certificate(id, "renewed")]);
 
@@ -241,7 +301,15 @@ public sealed class BackupServiceTests
     [InlineData("same name", "already exists")]
     public async Task Restore_OverAnObjectThatDiffers_ChangesNothing(string what, string message)
     {
-        var secret = new Secret { Id = "s1", Spec = new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("old") } };
+        var secret = new Secret
+        {
+            Id = "s1",
+            Spec = new SecretSpec
+            {
+                Annotations = new Annotations { Name = "pw" },
+                Data = ByteString.CopyFromUtf8("old"),
+            },
+        };
         Secret own = what == "same id" ? secret.WithSpec(secret.Spec.WithData(ByteString.CopyFromUtf8("own"))) : secret.Clone();
         own.Id = what == "same id" ? "s1" : "s2";
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [secret, .. RandomStore.Objects(5)]);
@@ -258,12 +326,20 @@ public sealed class BackupServiceTests
     [Fact]
     public async Task Restore_ClusterHasTheHostNameAndPath_ChangesNothing()
     {
-        await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [.. RandomStore.Objects(6), Published("shop", "/api")]);
+        await using BackupWorld from = await BackupWorld.StartAsync(
+            RandomStore.Cluster("old-one"),
+            [.. RandomStore.Objects(6), Published("shop", "/api")]
+        );
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Published("own", "/API/")], Chunks);
         StoreView before = to.State;
 
         await RejectedAsync(
-            to, await from.SaveAsync(), SwarmErrorCode.FailedPrecondition, "shop of the backup needs shop.example/api, but service own is", merge: true);
+            to,
+            await from.SaveAsync(),
+            SwarmErrorCode.FailedPrecondition,
+            "shop of the backup needs shop.example/api, but service own is",
+            merge: true
+        );
 
         Assert.Same(before, to.State);
     }
@@ -271,8 +347,14 @@ public sealed class BackupServiceTests
     [Fact]
     public async Task Restore_AddressIsSharedOnlyInTheBackup_AddsTheMissingService()
     {
-        await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [Published("shop", "/api"), Published("twin", "/api")]);
-        await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Published("shop", "/api"), Published("own", "/other")]);
+        await using BackupWorld from = await BackupWorld.StartAsync(
+            RandomStore.Cluster("old-one"),
+            [Published("shop", "/api"), Published("twin", "/api")]
+        );
+        await using BackupWorld to = await BackupWorld.StartAsync(
+            RandomStore.Cluster("new"),
+            [Published("shop", "/api"), Published("own", "/other")]
+        );
 
         RestoreResponse response = await to.RestoreAsync(await from.SaveAsync(), merge: true);
 
@@ -294,7 +376,10 @@ public sealed class BackupServiceTests
     public async Task Restore_IncompleteBackup_ChangesNothing()
     {
         await using BackupWorld from = await BackupWorld.StartAsync(
-            RandomStore.Cluster("old-one"), RandomStore.Objects(6), new BackupOptions { MaxPartBytes = 1024 });
+            RandomStore.Cluster("old-one"),
+            RandomStore.Objects(6),
+            new BackupOptions { MaxPartBytes = 1024 }
+        );
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), []);
         List<BackupPart> parts = await from.SaveAsync();
         Assert.True(parts.Count > 4);
@@ -331,15 +416,20 @@ public sealed class BackupServiceTests
     public async Task Restore_OfANewerContent_OrTooMuch_OrWithoutSettings_IsRejected()
     {
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(6));
-        await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [], new BackupOptions { MaxRestoreBytes = 1024 });
+        await using BackupWorld to = await BackupWorld.StartAsync(
+            RandomStore.Cluster("new"),
+            [],
+            new BackupOptions { MaxRestoreBytes = 1024 }
+        );
         List<BackupPart> parts = await from.SaveAsync();
         List<BackupPart> newer = [parts[0].Clone(), .. parts[1..]];
         newer[0].Head.ContentVersion = 2;
 
         await RejectedAsync(to, newer, SwarmErrorCode.InvalidArgument, "version 2");
         await RejectedAsync(to, parts, SwarmErrorCode.ResourceExhausted, "1024 bytes");
-        SwarmException none = await Assert.ThrowsAsync<SwarmException>(
-            () => to.SendAsync([.. parts.Select(static p => new RestoreRequest { Part = p })]));
+        SwarmException none = await Assert.ThrowsAsync<SwarmException>(() =>
+            to.SendAsync([.. parts.Select(static p => new RestoreRequest { Part = p })])
+        );
         Assert.Equal(SwarmErrorCode.InvalidArgument, none.Code);
     }
 
@@ -348,7 +438,12 @@ public sealed class BackupServiceTests
     {
         var large = new Config
         {
-            Id = "c1", Spec = new ConfigSpec { Annotations = new Annotations { Name = "large" }, Data = ByteString.CopyFrom(new byte[5000]) },
+            Id = "c1",
+            Spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "large" },
+                Data = ByteString.CopyFrom(new byte[5000]),
+            },
         };
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [.. RandomStore.Objects(6), large]);
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [], Chunks);
@@ -363,7 +458,10 @@ public sealed class BackupServiceTests
     public async Task Save_WhileTheStoreChanges_IsOneState()
     {
         await using BackupWorld from = await BackupWorld.StartAsync(
-            RandomStore.Cluster("old-one"), RandomStore.Objects(7), new BackupOptions { MaxPartBytes = 1024 });
+            RandomStore.Cluster("old-one"),
+            RandomStore.Objects(7),
+            new BackupOptions { MaxPartBytes = 1024 }
+        );
         IReadOnlyList<IMessage> before = RandomStore.Content(from.State);
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), []);
         var parts = new ChangingStore(from);
@@ -371,7 +469,10 @@ public sealed class BackupServiceTests
         await from.Service.Save(new SaveRequest(), parts, BackupWorld.NewCall());
         await to.RestoreAsync(parts.Parts);
 
-        Assert.Equal(before.Select(static o => ((IStoreObject)o).Id), RandomStore.Content(to.State).Select(static o => ((IStoreObject)o).Id));
+        Assert.Equal(
+            before.Select(static o => ((IStoreObject)o).Id),
+            RandomStore.Content(to.State).Select(static o => ((IStoreObject)o).Id)
+        );
         Assert.NotEqual(before.Count, RandomStore.Content(from.State).Count);
     }
 
@@ -383,16 +484,27 @@ public sealed class BackupServiceTests
         Assert.Throws<ArgumentException>(new BackupOptions { MaxRestoreBytes = 0 }.Validate);
     }
 
-    private static Service Published(string name, string path) => new()
-    {
-        Id = name,
-        Spec = new ServiceSpec
+    private static Service Published(string name, string path) =>
+        new()
         {
-            Annotations = new Annotations { Name = name, Labels = { [GatewayLabels.Host] = "shop.example", [GatewayLabels.Path] = path } },
-        },
-    };
+            Id = name,
+            Spec = new ServiceSpec
+            {
+                Annotations = new Annotations
+                {
+                    Name = name,
+                    Labels = { [GatewayLabels.Host] = "shop.example", [GatewayLabels.Path] = path },
+                },
+            },
+        };
 
-    private static async Task RejectedAsync(BackupWorld to, IEnumerable<BackupPart> parts, SwarmErrorCode code, string message, bool merge = false)
+    private static async Task RejectedAsync(
+        BackupWorld to,
+        IEnumerable<BackupPart> parts,
+        SwarmErrorCode code,
+        string message,
+        bool merge = false
+    )
     {
         SwarmException rejection = await Assert.ThrowsAsync<SwarmException>(() => to.RestoreAsync(parts, merge));
         Assert.Contains(message, rejection.Message, StringComparison.Ordinal);
@@ -418,10 +530,23 @@ public sealed class BackupServiceTests
                         tx.Remove<Volume>(volume.Id);
                     }
 
-                    tx.Create(new Config { Id = "new-" + Parts.Count, Spec = new ConfigSpec { Annotations = new Annotations { Name = "n" + Parts.Count } } });
-                    tx.Create(new Config { Id = "newer-" + Parts.Count, Spec = new ConfigSpec { Annotations = new Annotations { Name = "m" + Parts.Count } } });
+                    tx.Create(
+                        new Config
+                        {
+                            Id = "new-" + Parts.Count,
+                            Spec = new ConfigSpec { Annotations = new Annotations { Name = "n" + Parts.Count } },
+                        }
+                    );
+                    tx.Create(
+                        new Config
+                        {
+                            Id = "newer-" + Parts.Count,
+                            Spec = new ConfigSpec { Annotations = new Annotations { Name = "m" + Parts.Count } },
+                        }
+                    );
                 },
-                TestContext.Current.CancellationToken);
+                TestContext.Current.CancellationToken
+            );
         }
     }
 }

@@ -16,7 +16,9 @@ internal sealed class BackupWorld : IAsyncDisposable
 {
     private static readonly FaultyProposerOptions Faulty = new()
     {
-        FaultyTerms = 4, MaxProposalsPerFaultyTerm = 6, MaxDelay = TimeSpan.FromMilliseconds(1),
+        FaultyTerms = 4,
+        MaxProposalsPerFaultyTerm = 6,
+        MaxDelay = TimeSpan.FromMilliseconds(1),
     };
 
     private readonly IProposer _proposer;
@@ -25,9 +27,7 @@ internal sealed class BackupWorld : IAsyncDisposable
     {
         TimeProvider clock = at is { } time ? new Microsoft.Extensions.Time.Testing.FakeTimeProvider(time) : TimeProvider.System;
         var mailbox = new ThreadPoolMailbox("store", clock);
-        _proposer = faults is { } seed
-            ? new FaultyProposer(mailbox, seed, Faulty)
-            : new LocalProposer(mailbox);
+        _proposer = faults is { } seed ? new FaultyProposer(mailbox, seed, Faulty) : new LocalProposer(mailbox);
         Writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true, VerifyEntries = true }, _proposer, [], mailbox, seed: 1);
         Service = new BackupService(Writer, TimeProvider.System, "test 1.0", options: options);
     }
@@ -41,7 +41,12 @@ internal sealed class BackupWorld : IAsyncDisposable
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     public static async Task<BackupWorld> StartAsync(
-        Cluster cluster, IEnumerable<IStoreObject> objects, BackupOptions? options = null, ulong? faults = null, DateTimeOffset? at = null)
+        Cluster cluster,
+        IEnumerable<IStoreObject> objects,
+        BackupOptions? options = null,
+        ulong? faults = null,
+        DateTimeOffset? at = null
+    )
     {
         var world = new BackupWorld(options, faults, at);
         world.Writer.Start();
@@ -58,7 +63,8 @@ internal sealed class BackupWorld : IAsyncDisposable
                             RandomStore.Fill(tx, cluster, objects);
                         }
                     },
-                    Cancellation);
+                    Cancellation
+                );
                 return world;
             }
             catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
@@ -104,11 +110,13 @@ internal sealed class BackupWorld : IAsyncDisposable
         return parts.Parts;
     }
 
-    public Task<RestoreResponse> RestoreAsync(IEnumerable<BackupPart> parts, bool merge = false) => SendAsync(
-        [new RestoreRequest { Settings = new RestoreSettings { Merge = merge } }, .. parts.Select(static p => new RestoreRequest { Part = p })]);
+    public Task<RestoreResponse> RestoreAsync(IEnumerable<BackupPart> parts, bool merge = false) =>
+        SendAsync([
+            new RestoreRequest { Settings = new RestoreSettings { Merge = merge } },
+            .. parts.Select(static p => new RestoreRequest { Part = p }),
+        ]);
 
-    public Task<RestoreResponse> SendAsync(IReadOnlyList<RestoreRequest> requests) =>
-        Service.Restore(new RequestList(requests), NewCall());
+    public Task<RestoreResponse> SendAsync(IReadOnlyList<RestoreRequest> requests) => Service.Restore(new RequestList(requests), NewCall());
 
     public async ValueTask DisposeAsync()
     {

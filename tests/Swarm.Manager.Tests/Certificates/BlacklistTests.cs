@@ -49,14 +49,15 @@ public sealed class BlacklistTests : IAsyncDisposable
         Assert.True(_world.Writer.IsLeading);
     }
 
-    private void Bar(string node, double days) => Bar(
-        node, new BlacklistedCertificate { Expiry = Timestamp.FromDateTimeOffset(_world.Time.GetUtcNow().AddDays(days)) });
+    private void Bar(string node, double days) =>
+        Bar(node, new BlacklistedCertificate { Expiry = Timestamp.FromDateTimeOffset(_world.Time.GetUtcNow().AddDays(days)) });
 
-    private void Bar(string node, BlacklistedCertificate entry) => _world.Do(tx =>
-    {
-        Cluster cluster = tx.Get<Cluster>(World.Cluster)!;
-        tx.Update(cluster.WithBlacklistedCertificates(cluster.BlacklistedCertificates.Append(new(node, entry))));
-    });
+    private void Bar(string node, BlacklistedCertificate entry) =>
+        _world.Do(tx =>
+        {
+            Cluster cluster = tx.Get<Cluster>(World.Cluster)!;
+            tx.Update(cluster.WithBlacklistedCertificates(cluster.BlacklistedCertificates.Append(new(node, entry))));
+        });
 
     private void Wait(double days)
     {

@@ -236,11 +236,15 @@ public sealed class CaCoreTests
     private void Ask(string nodeId, string request)
     {
         Node node = _state.Get<Node>(nodeId) ?? TestObjects.Node(nodeId);
-        _state.Put(node.WithCertificate(new Certificate
-        {
-            Csr = ByteString.CopyFromUtf8(request),
-            Status = new IssuanceStatus { State = Issuance.Pending },
-        }));
+        _state.Put(
+            node.WithCertificate(
+                new Certificate
+                {
+                    Csr = ByteString.CopyFromUtf8(request),
+                    Status = new IssuanceStatus { State = Issuance.Pending },
+                }
+            )
+        );
         Commit();
     }
 
@@ -272,9 +276,15 @@ public sealed class CaCoreTests
         {
             switch (output)
             {
-                case CaOutput.Sign sign: _signs.Add(sign); break;
-                case CaOutput.Post post: _posts.Add(post); break;
-                case ReactorOutput.Respond answer: _answers.Add(answer.Request, answer); break;
+                case CaOutput.Sign sign:
+                    _signs.Add(sign);
+                    break;
+                case CaOutput.Post post:
+                    _posts.Add(post);
+                    break;
+                case ReactorOutput.Respond answer:
+                    _answers.Add(answer.Request, answer);
+                    break;
             }
         }
     }

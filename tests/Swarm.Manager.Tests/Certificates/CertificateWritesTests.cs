@@ -98,7 +98,11 @@ public sealed class CertificateWritesTests
     {
         Node node = TestObjects.Node("n1");
         node.Role = NodeRole.Manager;
-        node.Certificate = new Certificate { Role = NodeRole.Worker, Status = new IssuanceStatus { State = Issuance.Issued } };
+        node.Certificate = new Certificate
+        {
+            Role = NodeRole.Worker,
+            Status = new IssuanceStatus { State = Issuance.Issued },
+        };
         _state.Put(node);
 
         _state.Apply(transaction => CertificateWrites.Renew(transaction, "n1", ByteString.CopyFromUtf8("new"), digest: ""));
@@ -123,8 +127,9 @@ public sealed class CertificateWritesTests
     [Fact]
     public void Renew_RemovedNode_ErrorSaysToJoinAgain()
     {
-        SwarmException e = Assert.Throws<SwarmException>(
-            () => _state.Apply(transaction => CertificateWrites.Renew(transaction, "gone", ByteString.CopyFromUtf8("x"), digest: "")));
+        SwarmException e = Assert.Throws<SwarmException>(() =>
+            _state.Apply(transaction => CertificateWrites.Renew(transaction, "gone", ByteString.CopyFromUtf8("x"), digest: ""))
+        );
 
         Assert.Equal(SwarmErrorCode.NotFound, e.Code);
         Assert.Contains("Join again with a token", e.Message, StringComparison.Ordinal);
@@ -135,7 +140,12 @@ public sealed class CertificateWritesTests
     {
         Node node = Join(_worker.Text);
         var write = new CertificateWrite(
-            node.Id, ByteString.CopyFromUtf8("older"), NodeRole.Worker, ByteString.CopyFromUtf8("certificate"), "");
+            node.Id,
+            ByteString.CopyFromUtf8("older"),
+            NodeRole.Worker,
+            ByteString.CopyFromUtf8("certificate"),
+            ""
+        );
 
         _state.Apply(write.Apply);
 
@@ -146,8 +156,7 @@ public sealed class CertificateWritesTests
     public void Issued_Twice_WritesOnce()
     {
         Node node = Join(_worker.Text);
-        var write = new CertificateWrite(
-            node.Id, node.Certificate.Csr, NodeRole.Worker, ByteString.CopyFromUtf8("certificate"), "");
+        var write = new CertificateWrite(node.Id, node.Certificate.Csr, NodeRole.Worker, ByteString.CopyFromUtf8("certificate"), "");
         _state.Apply(write.Apply);
         Node issued = _state.Get<Node>(node.Id)!;
 

@@ -35,15 +35,15 @@ public sealed class ExternalSignerTests
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => SignAsync(_ => (node, role, cluster)));
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, rejected.Code);
-        Assert.Equal(
-            $"{Second} issued a certificate with another subject. Check the settings of this authority", rejected.Message);
+        Assert.Equal($"{Second} issued a certificate with another subject. Check the settings of this authority", rejected.Message);
     }
 
     [Fact]
     public async Task SignAsync_FirstAuthorityIssuesAnotherSubject_UsesTheSecond()
     {
-        ByteString certificate = await SignAsync(
-            static address => ("n1", address.Host == "first" ? NodeRole.Manager : NodeRole.Worker, "c1"));
+        ByteString certificate = await SignAsync(static address =>
+            ("n1", address.Host == "first" ? NodeRole.Manager : NodeRole.Worker, "c1")
+        );
 
         Assert.Equal("swarm-worker", _issuer.ReadSubject(certificate).Subject.OrganizationalUnit);
     }
@@ -52,7 +52,8 @@ public sealed class ExternalSignerTests
     public async Task CrossSignAsync_OtherSubject_IsRejected()
     {
         OperatingSystemCertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
-        CertificateKeyPair current = issuer.CreateRoot(DateTimeOffset.UtcNow), next = issuer.CreateRoot(DateTimeOffset.UtcNow);
+        CertificateKeyPair current = issuer.CreateRoot(DateTimeOffset.UtcNow),
+            next = issuer.CreateRoot(DateTimeOffset.UtcNow);
         using var other = new TestAuthority("other");
         var otherPem = ByteString.CopyFromUtf8(other.Certificate.ExportCertificatePem());
 
@@ -62,9 +63,13 @@ public sealed class ExternalSignerTests
         Assert.Equal(issuer.ReadAuthority(next.CertificatePem).PublicKey, issuer.ReadAuthority(cross).PublicKey);
         Assert.Equal($"{First} signed the new root certificate with another subject", rejected.Message);
 
-        Task<ByteString> CrossSignAsync(ByteString signed) => new ExternalSigner(
-            new Authority((_, _) => issuer.CrossSign(current, signed)), issuer).CrossSignAsync(
-                [new Uri(First)], current.CertificatePem, next, TestContext.Current.CancellationToken);
+        Task<ByteString> CrossSignAsync(ByteString signed) =>
+            new ExternalSigner(new Authority((_, _) => issuer.CrossSign(current, signed)), issuer).CrossSignAsync(
+                [new Uri(First)],
+                current.CertificatePem,
+                next,
+                TestContext.Current.CancellationToken
+            );
     }
 
     // Requests the certificate of the worker n1 in the cluster c1. The authorities issue the given subject.
@@ -75,22 +80,32 @@ public sealed class ExternalSignerTests
             Id = "c1",
             Spec = new ClusterSpec
             {
-                CaConfig = new CAConfig { ExternalCas = { new ExternalCA { Url = First }, new ExternalCA { Url = Second } } },
+                CaConfig = new CAConfig
+                {
+                    ExternalCas =
+                    {
+                        new ExternalCA { Url = First },
+                        new ExternalCA { Url = Second },
+                    },
+                },
             },
             RootCa = new RootCA { CaCert = _root.CertificatePem },
         };
-        var authority = new Authority((address, request) =>
-        {
-            (string node, NodeRole role, string organization) = issued(address);
-            var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), node);
-            return _issuer.Issue(_root, request.RequestPem, subject, Now, Now.AddDays(1));
-        });
+        var authority = new Authority(
+            (address, request) =>
+            {
+                (string node, NodeRole role, string organization) = issued(address);
+                var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), node);
+                return _issuer.Issue(_root, request.RequestPem, subject, Now, Now.AddDays(1));
+            }
+        );
         return new ExternalSigner(authority, _issuer).SignAsync(
             cluster,
             ByteString.Empty,
             ExternalCertificateRequest.ForNode(_issuer.CreateRequest().CertificatePem, "n1", NodeRole.Worker, "c1"),
             Now,
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
     }
 
     private sealed class Authority(Func<Uri, ExternalCertificateRequest, ByteString> sign) : IExternalAuthority
@@ -98,7 +113,10 @@ public sealed class ExternalSignerTests
         public Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken) => Task.CompletedTask;
 
         public Task<ByteString> SignAsync(
-            Uri address, ByteString rootPem, ExternalCertificateRequest request, CancellationToken cancellationToken) =>
-            Task.FromResult(sign(address, request));
+            Uri address,
+            ByteString rootPem,
+            ExternalCertificateRequest request,
+            CancellationToken cancellationToken
+        ) => Task.FromResult(sign(address, request));
     }
 }

@@ -94,7 +94,13 @@ public sealed class KnownCertificatesTests
     {
         ByteString manager = _ca.IssueCredentials("n", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), Now).Pair.CertificatePem;
         var engine = new EngineDescription { Labels = { [KnownCertificates.Label] = PemCertificates.GetDigest(manager) } };
-        var node = new Node { Id = "n", Role = role, Description = new NodeDescription { Engine = engine }, Certificate = With(Issue()) };
+        var node = new Node
+        {
+            Id = "n",
+            Role = role,
+            Description = new NodeDescription { Engine = engine },
+            Certificate = With(Issue()),
+        };
 
         Assert.Equal(isKnown, KnownCertificates.Contains(Issuer, node, manager));
     }
@@ -102,7 +108,16 @@ public sealed class KnownCertificatesTests
     [Fact]
     public void NodeWithoutAnEngine_GetsNone()
     {
-        Node node = Renew(new Node { Id = "n", Description = new NodeDescription(), Certificate = With(Issue()) }, Issue(), Issue());
+        Node node = Renew(
+            new Node
+            {
+                Id = "n",
+                Description = new NodeDescription(),
+                Certificate = With(Issue()),
+            },
+            Issue(),
+            Issue()
+        );
 
         Assert.Null(node.Description.Engine);
     }
@@ -115,13 +130,18 @@ public sealed class KnownCertificatesTests
     private static NodeDescription Describe() => new() { Engine = new EngineDescription() };
 
     private static Node Create(ByteString certificate) =>
-        new() { Id = "n", Description = Describe(), Certificate = With(certificate) };
+        new()
+        {
+            Id = "n",
+            Description = Describe(),
+            Certificate = With(certificate),
+        };
 
     private static Node Renew(Node node, ByteString used, ByteString next) =>
         KnownCertificates.Keep(node, PemCertificates.GetDigest(used)).WithCertificate(With(next));
 
-    private static Node OpenSession(Node node, ByteString used) => node.WithDescription(
-        KnownCertificates.Complete(node, KnownCertificates.AddSession(Describe(), PemCertificates.GetDigest(used))));
+    private static Node OpenSession(Node node, ByteString used) =>
+        node.WithDescription(KnownCertificates.Complete(node, KnownCertificates.AddSession(Describe(), PemCertificates.GetDigest(used))));
 
     private static Certificate With(ByteString certificate) => new() { Certificate_ = certificate };
 

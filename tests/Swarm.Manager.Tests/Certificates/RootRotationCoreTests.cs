@@ -26,10 +26,16 @@ public sealed class RootRotationCoreTests
         _new = _issuer.CreateRoot(_state.Now);
         _core = CreateCore();
         Cluster cluster = TestObjects.Cluster();
-        _state.Put(cluster.WithRootCa(new RootCA
-        {
-            CaCert = _old.CertificatePem, CaKey = _old.KeyPem, JoinTokens = new JoinTokens { Worker = "worker", Manager = "manager" },
-        }));
+        _state.Put(
+            cluster.WithRootCa(
+                new RootCA
+                {
+                    CaCert = _old.CertificatePem,
+                    CaKey = _old.KeyPem,
+                    JoinTokens = new JoinTokens { Worker = "worker", Manager = "manager" },
+                }
+            )
+        );
     }
 
     [Fact]
@@ -49,7 +55,10 @@ public sealed class RootRotationCoreTests
         Run(Write);
 
         Assert.Null(Root.RootRotation);
-        Assert.Equal((_new.CertificatePem, _new.KeyPem, ClusterCa.DigestOf(_new.CertificatePem)), (Root.CaCert, Root.CaKey, Root.CaCertHash));
+        Assert.Equal(
+            (_new.CertificatePem, _new.KeyPem, ClusterCa.DigestOf(_new.CertificatePem)),
+            (Root.CaCert, Root.CaKey, Root.CaCertHash)
+        );
         Assert.True(JoinToken.Parse(Root.JoinTokens.Worker).Matches(_new.CertificatePem));
         Assert.NotEqual(Root.JoinTokens.Worker, Root.JoinTokens.Manager);
     }
@@ -257,10 +266,18 @@ public sealed class RootRotationCoreTests
     private void StartRotation()
     {
         Cluster cluster = _state.Get<Cluster>("cluster")!;
-        _state.Put(cluster.WithRootCa(cluster.RootCa.WithRootRotation(new RootRotation
-        {
-            CaCert = _new.CertificatePem, CaKey = _new.KeyPem, CrossSignedCaCert = _issuer.CrossSign(_old, _new.CertificatePem),
-        })));
+        _state.Put(
+            cluster.WithRootCa(
+                cluster.RootCa.WithRootRotation(
+                    new RootRotation
+                    {
+                        CaCert = _new.CertificatePem,
+                        CaKey = _new.KeyPem,
+                        CrossSignedCaCert = _issuer.CrossSign(_old, _new.CertificatePem),
+                    }
+                )
+            )
+        );
     }
 
     private void Lead()
@@ -305,7 +322,9 @@ public sealed class RootRotationCoreTests
         CertificateAuthorityInfo authority = _issuer.ReadAuthority(issuer.CertificatePem);
         return new NodeTLSInfo
         {
-            CertIssuerSubject = authority.Subject, CertIssuerPublicKey = authority.PublicKey, TrustRoot = trusted.CertificatePem,
+            CertIssuerSubject = authority.Subject,
+            CertIssuerPublicKey = authority.PublicKey,
+            TrustRoot = trusted.CertificatePem,
         };
     }
 
@@ -327,21 +346,22 @@ public sealed class RootRotationCoreTests
         return true;
     }
 
-    private void Apply(RootRotationOutput output) => _state.Apply(tx =>
-    {
-        switch (output)
+    private void Apply(RootRotationOutput output) =>
+        _state.Apply(tx =>
         {
-            case RootRotationOutput.Request request:
-                RootRotationWrites.Request(tx, request.NodeIds);
-                break;
-            case RootRotationOutput.Finish finish:
-                RootRotationWrites.Finish(tx, finish, _issuer.CreateTokenSecret(), _issuer.CreateTokenSecret());
-                break;
-            default:
-                FormerRoots.Remove(tx);
-                break;
-        }
-    });
+            switch (output)
+            {
+                case RootRotationOutput.Request request:
+                    RootRotationWrites.Request(tx, request.NodeIds);
+                    break;
+                case RootRotationOutput.Finish finish:
+                    RootRotationWrites.Finish(tx, finish, _issuer.CreateTokenSecret(), _issuer.CreateTokenSecret());
+                    break;
+                default:
+                    FormerRoots.Remove(tx);
+                    break;
+            }
+        });
 
     private RootRotationOutput? TakeOutput() => (RootRotationOutput?)_core.Outputs.Take().SingleOrDefault();
 }

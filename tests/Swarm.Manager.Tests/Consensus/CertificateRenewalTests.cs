@@ -42,18 +42,25 @@ public sealed class CertificateRenewalTests
         Assert.Equal(["before", "forwarded", "next"], next.Names.Order());
     }
 
-    private static void Order(ReplicatedStores group, Control.ControlClient client, string name) => group.Get(async () =>
-    {
-        try
+    private static void Order(ReplicatedStores group, Control.ControlClient client, string name) =>
+        group.Get(async () =>
         {
-            return await client.CreateSecretAsync(new CreateSecretRequest
+            try
             {
-                Spec = new SecretSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8("x") },
-            });
-        }
-        catch (RpcException e)
-        {
-            throw RpcErrors.ToSwarmException(e);
-        }
-    });
+                return await client.CreateSecretAsync(
+                    new CreateSecretRequest
+                    {
+                        Spec = new SecretSpec
+                        {
+                            Annotations = new Annotations { Name = name },
+                            Data = ByteString.CopyFromUtf8("x"),
+                        },
+                    }
+                );
+            }
+            catch (RpcException e)
+            {
+                throw RpcErrors.ToSwarmException(e);
+            }
+        });
 }

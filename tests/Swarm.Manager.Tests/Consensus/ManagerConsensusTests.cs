@@ -126,7 +126,10 @@ public sealed class ManagerConsensusTests
     {
         using ManagerKeys keys = manager.OpenKeys();
         using ManagerDisk disk = manager.Directory.CreateJoined(
-            keys, ClusterId, new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2), MemberOf(3) } });
+            keys,
+            ClusterId,
+            new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2), MemberOf(3) } }
+        );
     }
 
     private static void BeginThreeVoters(ManagerOnDisk manager)
@@ -147,9 +150,11 @@ public sealed class ManagerConsensusTests
         Mailbox mailbox = loop.AddHost(member.NodeId).Create("rpc");
         ClusterCa ca = ClusterCa.Create(new SimulatedCertificateIssuer(loop.ForkRandom()), loop.Now);
         var credentials = new NodeCredentialsSource(
-            ca.IssueCredentials(member.NodeId, NodeRole.Manager, ClusterId, TimeSpan.FromDays(90), loop.Now));
-        running.Network.AddHost(member.NodeId, mailbox).Listen(
-            member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransport.LinkFeature]))], credentials, mailbox);
+            ca.IssueCredentials(member.NodeId, NodeRole.Manager, ClusterId, TimeSpan.FromDays(90), loop.Now)
+        );
+        running
+            .Network.AddHost(member.NodeId, mailbox)
+            .Listen(member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransport.LinkFeature]))], credentials, mailbox);
     }
 
     private static Running Start(ManagerOnDisk manager, TimeSpan timeout)

@@ -29,7 +29,13 @@ internal sealed class ManagerOnDisk
 
     public ManagerStateDirectory Directory { get; }
 
-    public static RaftMember MemberOf(ulong id) => new() { RaftId = id, NodeId = $"node{id}", Addr = $"10.0.0.{id}:4242" };
+    public static RaftMember MemberOf(ulong id) =>
+        new()
+        {
+            RaftId = id,
+            NodeId = $"node{id}",
+            Addr = $"10.0.0.{id}:4242",
+        };
 
     public static LogEntry Adding(ulong term, ulong index, ulong id) =>
         new(term, index, new ConfChange(ConfChangeType.AddNode, id, MemberOf(id).ToByteArray()).Encode(), EntryType.ConfChange);
@@ -40,8 +46,19 @@ internal sealed class ManagerOnDisk
     /// <summary>Creates a log entry that creates a secret.</summary>
     public static LogEntry Creating(ulong term, ulong index, string name)
     {
-        var secret = new Secret { Id = $"id-{name}", Spec = new SecretSpec { Annotations = new Annotations { Name = name } } };
-        var request = new InternalRaftRequest { Id = index, Action = { new StoreAction { Action = StoreActionKind.StoreActionCreate, Secret = secret } } };
+        var secret = new Secret
+        {
+            Id = $"id-{name}",
+            Spec = new SecretSpec { Annotations = new Annotations { Name = name } },
+        };
+        var request = new InternalRaftRequest
+        {
+            Id = index,
+            Action =
+            {
+                new StoreAction { Action = StoreActionKind.StoreActionCreate, Secret = secret },
+            },
+        };
         return new LogEntry(term, index, request.ToByteArray());
     }
 
@@ -55,8 +72,13 @@ internal sealed class ManagerOnDisk
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = new SimulatedCertificateIssuer(loop.ForkRandom()) });
         IRpcConnector connector = network.AddHost("10.0.0.1", host.Create("rpc")).CreateConnector(RpcTrust.Unverified);
         var consensus = new ManagerConsensus(
-            new ManagerConsensusOptions(), (open ?? Directory.OpenLog)(keys)!, connector, host, loop.ForkRandom().NextUInt64(),
-            MailboxWorkQueue.CreateAll(host));
+            new ManagerConsensusOptions(),
+            (open ?? Directory.OpenLog)(keys)!,
+            connector,
+            host,
+            loop.ForkRandom().NextUInt64(),
+            MailboxWorkQueue.CreateAll(host)
+        );
         var writer = new StoreWriter(new StoreWriterOptions(), consensus.Proposer, [], host.Create("store"), loop.Seed);
         writer.Start();
         consensus.OnStarted();

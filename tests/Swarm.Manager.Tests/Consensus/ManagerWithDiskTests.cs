@@ -34,13 +34,40 @@ public sealed class ManagerWithDiskTests
         var on = new ManagerOnDisk(_files);
         ManagerKeys keys = on.OpenKeys();
         _disk = on.Directory.CreateCluster(
-            keys, bootstrap.ClusterId, new RaftMember { RaftId = 1, NodeId = bootstrap.Node.NodeId, Addr = "10.0.0.1:4242" });
+            keys,
+            bootstrap.ClusterId,
+            new RaftMember
+            {
+                RaftId = 1,
+                NodeId = bootstrap.Node.NodeId,
+                Addr = "10.0.0.1:4242",
+            }
+        );
         var consensus = new ManagerConsensus(
-            new ManagerConsensusOptions(), _disk, network.CreateConnector(RpcTrust.Unverified), _host, 1, MailboxWorkQueue.CreateAll(_host));
+            new ManagerConsensusOptions(),
+            _disk,
+            network.CreateConnector(RpcTrust.Unverified),
+            _host,
+            1,
+            MailboxWorkQueue.CreateAll(_host)
+        );
         var manager = new SwarmManager(
-            new SwarmManagerOptions { AdvertiseAddress = "10.0.0.1:4242" }, consensus, bootstrap.Node.NodeId, bootstrap, _host, ids, issuer, 1);
+            new SwarmManagerOptions { AdvertiseAddress = "10.0.0.1:4242" },
+            consensus,
+            bootstrap.Node.NodeId,
+            bootstrap,
+            _host,
+            ids,
+            issuer,
+            1
+        );
         network.Listen(
-            "local", manager.LocalServices, new NodeCredentialsSource(bootstrap.Node), _mailbox, new InMemoryListenOptions { IsLocal = true });
+            "local",
+            manager.LocalServices,
+            new NodeCredentialsSource(bootstrap.Node),
+            _mailbox,
+            new InMemoryListenOptions { IsLocal = true }
+        );
         _writer = manager.Writer;
         _local = network.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager).Invoker;
         _loop.Run(_mailbox, () => manager.StartAsync(), Limit);
@@ -56,7 +83,12 @@ public sealed class ManagerWithDiskTests
         Cluster cluster = Ask(async () => await control.ListClustersAsync(new ListClustersRequest())).Clusters[0];
         ClusterSpec spec = cluster.Spec.Clone();
         (spec.Raft.SnapshotInterval, spec.Raft.LogEntriesForSlowFollowers, spec.Raft.KeepOldSnapshots) = (10, 3, 1);
-        var update = new UpdateClusterRequest { ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec };
+        var update = new UpdateClusterRequest
+        {
+            ClusterId = cluster.Id,
+            ClusterVersion = cluster.Meta.Version,
+            Spec = spec,
+        };
         Ask(async () => await control.UpdateClusterAsync(update));
         Create(30);
 
@@ -83,7 +115,13 @@ public sealed class ManagerWithDiskTests
 
     private static async Task<Exception?> Follow(Api.Watch.WatchClient client)
     {
-        var request = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "secret", Action = (WatchActionKind)7 } } };
+        var request = new WatchRequest
+        {
+            Entries =
+            {
+                new WatchRequest.Types.WatchEntry { Kind = "secret", Action = (WatchActionKind)7 },
+            },
+        };
         using AsyncServerStreamingCall<WatchMessage> call = client.Watch(request);
         try
         {
@@ -100,7 +138,12 @@ public sealed class ManagerWithDiskTests
         }
     }
 
-    private static Secret Secret(string name) => new() { Id = $"id-{name}", Spec = new SecretSpec { Annotations = new Annotations { Name = name } } };
+    private static Secret Secret(string name) =>
+        new()
+        {
+            Id = $"id-{name}",
+            Spec = new SecretSpec { Annotations = new Annotations { Name = name } },
+        };
 
     private T Ask<T>(Func<Task<T>> work) => _loop.Run(_mailbox, work, Limit);
 

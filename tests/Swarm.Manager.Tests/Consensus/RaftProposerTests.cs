@@ -24,7 +24,9 @@ public sealed class RaftProposerTests
         group.Until(() => creates.All(static c => c.IsCompletedSuccessfully));
         group.Until(() => group.Members.Values.All(static m => m.Names.Count() == 200));
 
-        Assert.Single(group.Members.Values.Select(static m => Convert.ToHexString(m.Writer.Committed.ToSnapshot().ToByteArray())).Distinct());
+        Assert.Single(
+            group.Members.Values.Select(static m => Convert.ToHexString(m.Writer.Committed.ToSnapshot().ToByteArray())).Distinct()
+        );
         Assert.All(leader.Writer.Committed.All<Api.Objects.Secret>(), static s => Assert.True(s.Meta.Version.Index > 3));
     }
 
@@ -52,7 +54,9 @@ public sealed class RaftProposerTests
             Task end = group.Create(last, "end");
             group.Until(() => end.IsCompletedSuccessfully);
             group.Until(() => group.Members.Values.All(static m => m.Names.Contains("end")));
-            Assert.Single(group.Members.Values.Select(static m => Convert.ToHexString(m.Writer.Committed.ToSnapshot().ToByteArray())).Distinct());
+            Assert.Single(
+                group.Members.Values.Select(static m => Convert.ToHexString(m.Writer.Committed.ToSnapshot().ToByteArray())).Distinct()
+            );
             Assert.Empty(acknowledged.Except(last.Names));
         }
     }
@@ -69,8 +73,11 @@ public sealed class RaftProposerTests
         Assert.Equal([2UL], leader.Node.Members.Learners);
         Assert.Equal("node2", leader.Table.Find(2)?.NodeId);
         LogEntry[] changes = [.. group.Disks[1].Recover().Entries.ToArray().Where(static e => e.Type == EntryType.ConfChange)];
-        Assert.All(changes, static e => Assert.True(
-            ConfChange.Decode(e.Data.Span).Type is ConfChangeType.AddNode or ConfChangeType.RemoveNode or ConfChangeType.UpdateNode));
+        Assert.All(changes, static e =>
+            Assert.True(
+                ConfChange.Decode(e.Data.Span).Type is ConfChangeType.AddNode or ConfChangeType.RemoveNode or ConfChangeType.UpdateNode
+            )
+        );
     }
 
     [Fact]
@@ -105,7 +112,10 @@ public sealed class RaftProposerTests
         Change(group, leader, new ConfChange(ConfChangeType.RemoveNode, gone));
         group.Crash(gone);
         group.Members.Remove(gone);
-        ReplicatedStores.Member newcomer = group.Start(4, [.. Enumerable.Range(1, 4).Select(static id => ReplicatedStores.Adding((ulong)id))]);
+        ReplicatedStores.Member newcomer = group.Start(
+            4,
+            [.. Enumerable.Range(1, 4).Select(static id => ReplicatedStores.Adding((ulong)id))]
+        );
         Change(group, leader, ReplicatedStores.Adding(4));
         group.Until(() => newcomer.Names.Count() == 60);
 
@@ -140,9 +150,15 @@ public sealed class RaftProposerTests
         var proposer = new RaftProposer(table, 1);
         InMemoryHost network = new InMemoryNetwork(new InMemoryNetworkOptions()).AddHost("host1", host.Create("rpc"));
         var node = new RaftNode(
-            new RaftNodeOptions { Core = { Id = 1, Seed = 1 } }, disk.Recover(), disk, proposer,
-            new RaftTransport(table, network.CreateConnector(RpcTrust.Unverified), host.Create("peers"), host.Create("snapshots")), proposer,
-            MailboxWorkQueue.CreateAll(host), host.Time);
+            new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
+            disk.Recover(),
+            disk,
+            proposer,
+            new RaftTransport(table, network.CreateConnector(RpcTrust.Unverified), host.Create("peers"), host.Create("snapshots")),
+            proposer,
+            MailboxWorkQueue.CreateAll(host),
+            host.Time
+        );
         proposer.Attach(node);
         var listener = new Listener(node, table);
         proposer.Start(listener);
@@ -169,8 +185,16 @@ public sealed class RaftProposerTests
         /// <summary>The number of members in the table at each reported change.</summary>
         public List<int> Known { get; } = [];
 
-        public void Next() => Changes.Add(node.ChangeMembersAsync(
-            new ConfChange(ConfChangeType.AddLearnerNode, (ulong)Changes.Count + 2, ReplicatedStores.Adding((ulong)Changes.Count + 2).Context)));
+        public void Next() =>
+            Changes.Add(
+                node.ChangeMembersAsync(
+                    new ConfChange(
+                        ConfChangeType.AddLearnerNode,
+                        (ulong)Changes.Count + 2,
+                        ReplicatedStores.Adding((ulong)Changes.Count + 2).Context
+                    )
+                )
+            );
 
         public void EntryCommitted(ulong index, ulong term, InternalRaftRequest? request)
         {

@@ -32,7 +32,8 @@ internal sealed class ReplicatedStores
         Action<RaftNodeOptions>? configure = null,
         Func<Member, Func<CancellationToken, Task<StoreView>>>? reads = null,
         TimeSpan? validity = null,
-        Func<Member, IEnumerable<ServerServiceDefinition>>? services = null)
+        Func<Member, IEnumerable<ServerServiceDefinition>>? services = null
+    )
     {
         _services = services ?? (static _ => []);
         _validity = validity ?? TimeSpan.FromDays(90);
@@ -60,12 +61,27 @@ internal sealed class ReplicatedStores
 
     public Member? LeaderOrNone => Members.Values.FirstOrDefault(static m => !m.Host.Crashed && m.Writer.IsLeading);
 
-    public static ConfChange Adding(ulong id) => new(
-        ConfChangeType.AddNode, id, new RaftMember { RaftId = id, NodeId = $"node{id}", Addr = $"host{id}:4242" }.ToByteArray());
+    public static ConfChange Adding(ulong id) =>
+        new(
+            ConfChangeType.AddNode,
+            id,
+            new RaftMember
+            {
+                RaftId = id,
+                NodeId = $"node{id}",
+                Addr = $"host{id}:4242",
+            }.ToByteArray()
+        );
 
     /// <summary>Starts a member on its own host. If <c>node</c> is set, the member belongs to that node.</summary>
     public Member Start(ulong id, IEnumerable<ConfChange> known, ulong? node = null) =>
-        Members[id] = new Member(this, id, node ?? id, Disks.TryGetValue(id, out MemoryStorage? disk) ? disk : Disks[id] = new MemoryStorage(), known);
+        Members[id] = new Member(
+            this,
+            id,
+            node ?? id,
+            Disks.TryGetValue(id, out MemoryStorage? disk) ? disk : Disks[id] = new MemoryStorage(),
+            known
+        );
 
     public void Crash(ulong id)
     {
@@ -82,11 +98,13 @@ internal sealed class ReplicatedStores
     public void Until(Func<bool> so) =>
         Assert.True(Loop.RunUntil(so, Long), $"The condition is still false after {Long} of simulated time.");
 
-    public Task Create(Member on, string name) => on.Work.RunAsync(() => on.Writer.SubmitAsync("create", tx => tx.Create(new Secret
-    {
-        Id = tx.Ids.NewId(),
-        Spec = new SecretSpec { Annotations = new Annotations { Name = name } },
-    })));
+    public Task Create(Member on, string name) => on.Work.RunAsync(() => on.Writer.SubmitAsync("create", tx => tx.Create(
+                    new Secret
+                    {
+                        Id = tx.Ids.NewId(),
+                        Spec = new SecretSpec { Annotations = new Annotations { Name = name } },
+                    }
+                )));
 
     /// <summary>Returns the credentials of a manager, for calls to other managers.</summary>
     public RpcTrust TrustOf(ulong id) => RpcTrust.Mutual(new NodeCredentialsSource(Issue(id)));
@@ -99,13 +117,20 @@ internal sealed class ReplicatedStores
     {
         TimeSpan age = SwarmDefaults.MinNodeCertificateExpiry - (left ?? _validity);
         return _ca.IssueCredentials(
-            $"node{id}", NodeRole.Manager, "c1", left ?? _validity, age > TimeSpan.Zero ? Loop.Now - age : Loop.Now);
+            $"node{id}",
+            NodeRole.Manager,
+            "c1",
+            left ?? _validity,
+            age > TimeSpan.Zero ? Loop.Now - age : Loop.Now
+        );
     }
 
     public Api.RaftMembership.RaftMembershipClient MembershipClient(ulong from, ulong to)
     {
         Mailbox mailbox = Loop.AddHost($"client{from}").Create("rpc");
-        return new(_rpc.AddHost($"client{from}", mailbox).CreateConnector(TrustOf(from)).Connect($"host{to}:4242", SwarmRoleNames.Manager).Invoker);
+        return new(
+            _rpc.AddHost($"client{from}", mailbox).CreateConnector(TrustOf(from)).Connect($"host{to}:4242", SwarmRoleNames.Manager).Invoker
+        );
     }
 
     /// <summary>Creates a client on a separate host that calls a manager.</summary>
@@ -129,12 +154,19 @@ internal sealed class ReplicatedStores
     public void AddNodes(Member leader, int count = 3)
     {
         Task done = leader.Work.RunAsync(() => leader.Writer.SubmitAsync("nodes", tx =>
-        {
-            for (int id = 1; id <= count; id++)
             {
-                tx.Create(new Node { Id = $"node{id}", Role = NodeRole.Manager, Spec = new NodeSpec { DesiredRole = NodeRole.Manager, Annotations = new() } });
-            }
-        }));
+                for (int id = 1; id <= count; id++)
+                {
+                    tx.Create(
+                        new Node
+                        {
+                            Id = $"node{id}",
+                            Role = NodeRole.Manager,
+                            Spec = new NodeSpec { DesiredRole = NodeRole.Manager, Annotations = new() },
+                        }
+                    );
+                }
+            }));
         Until(() => done.IsCompletedSuccessfully);
     }
 
@@ -153,7 +185,15 @@ internal sealed class ReplicatedStores
             Table.Reset(known.Select(static c => RaftMember.Parser.ParseFrom(c.Context.Span)), []);
             var transport = new RaftTransport(Table, on.CreateConnector(RpcTrust.Mutual(credentials)), rpc, Host.Create("disk"));
             Table.Changed += (_, _) => transport.PeersChanged();
-            var options = new RaftNodeOptions { Core = { Id = id, Seed = group.Loop.Seed + (ulong)group.Loop.Steps, ForwardProposals = false } };
+            var options = new RaftNodeOptions
+            {
+                Core =
+                {
+                    Id = id,
+                    Seed = group.Loop.Seed + (ulong)group.Loop.Steps,
+                    ForwardProposals = false,
+                },
+            };
             group._configure?.Invoke(options);
             Proposer = new RaftProposer(Table, group.Loop.ForkRandom().NextUInt64());
             Node = new RaftNode(options, disk.Recover(), disk, Proposer, transport, Proposer, MailboxWorkQueue.CreateAll(Host), Host.Time);
@@ -161,16 +201,24 @@ internal sealed class ReplicatedStores
             Proposer.Attach(Node);
             Writer = new StoreWriter(new StoreWriterOptions(), Proposer, [], Host.Create("store"), group.Loop.Seed);
             Group = new ManagerMembership(
-                Writer, Node, Table, on.CreateConnector(RpcTrust.Mutual(credentials)), Host.Create("group"), group.Loop.ForkRandom().NextUInt64());
+                Writer,
+                Node,
+                Table,
+                on.CreateConnector(RpcTrust.Mutual(credentials)),
+                Host.Create("group"),
+                group.Loop.ForkRandom().NextUInt64()
+            );
             Roles = new RoleManager(Writer, Group, Table, Host.Create("roles"));
             Forwarding = new LeaderForwarding(
-                new RaftLeaderResolver(Node, Table, Writer, Proposer), on.CreateConnector(RpcTrust.Mutual(credentials)), Host.Create("forwarding"));
+                new RaftLeaderResolver(Node, Table, Writer, Proposer),
+                on.CreateConnector(RpcTrust.Mutual(credentials)),
+                Host.Create("forwarding")
+            );
             Health.SetCheck(HealthService.Raft, () => Proposer.Failure is null);
             Health.SetCheck(HealthService.ControlApi, () => Forwarding.HasLeader);
             on.Listen(
                 $"host{id}:4242",
-                Forwarding.WrapAll(
-                [
+                Forwarding.WrapAll([
                     .. new RaftReceiver(Table, transport, () => Node).Bind(),
                     RaftMembership.BindService(new RaftMembershipService(Group, Table)),
                     Control.BindService(new ControlService(Writer, group._issuer, read: group._reads(this))),
@@ -180,7 +228,8 @@ internal sealed class ReplicatedStores
                     .. group._services(this),
                 ]),
                 credentials,
-                rpc);
+                rpc
+            );
             Writer.Start();
             Roles.Start();
         }
@@ -208,6 +257,5 @@ internal sealed class ReplicatedStores
         public HealthService Health { get; } = new();
 
         public IEnumerable<string> Names => Writer.Committed.All<Secret>().Select(static s => s.Spec.Annotations.Name);
-
     }
 }

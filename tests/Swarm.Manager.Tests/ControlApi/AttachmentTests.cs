@@ -17,7 +17,14 @@ public sealed class AttachmentTests
         using ControlHarness harness = await StartAsync();
 
         string id = await AttachAsync(
-            harness, new NetworkAttachmentConfig { Target = target, Addresses = { "10.5.0.9" }, Aliases = { "db" } });
+            harness,
+            new NetworkAttachmentConfig
+            {
+                Target = target,
+                Addresses = { "10.5.0.9" },
+                Aliases = { "db" },
+            }
+        );
 
         ClusterTask task = harness.State.Get<ClusterTask>(id)!;
         Assert.Equal(("node", "", TaskState.New, TaskState.Running), (task.NodeId, task.ServiceId, task.Status.State, task.DesiredState));
@@ -35,7 +42,13 @@ public sealed class AttachmentTests
     public async Task AttachNetwork_BadRequest_IsRejected(string target, string address, SwarmErrorCode code, string message)
     {
         using ControlHarness harness = await StartAsync();
-        await harness.PutAsync(new Network { Id = "n2", Spec = new NetworkSpec { Annotations = new Annotations { Name = "closed" } } });
+        await harness.PutAsync(
+            new Network
+            {
+                Id = "n2",
+                Spec = new NetworkSpec { Annotations = new Annotations { Name = "closed" } },
+            }
+        );
         var config = new NetworkAttachmentConfig { Target = target, Addresses = { address.Length == 0 ? [] : (string[])[address] } };
 
         var error = await Assert.ThrowsAsync<SwarmException>(() => AttachAsync(harness, config));
@@ -69,7 +82,8 @@ public sealed class AttachmentTests
         await harness.Writer.SubmitAsync(
             "end",
             tx => tx.Update(tx.Get<ClusterTask>(first)!.WithStatus(new ClusterTaskStatus { State = TaskState.Complete })),
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await AttachAsync(harness, Back());
 
         Assert.Null(harness.State.Get<ClusterTask>(first));
@@ -140,23 +154,36 @@ public sealed class AttachmentTests
     {
         ControlHarness harness = await ControlHarness.StartAsync();
         await harness.PutAsync(TestObjects.Node("node"));
-        await harness.PutAsync(new Network
-        {
-            Id = "n1",
-            Spec = new NetworkSpec { Annotations = new Annotations { Name = "back" }, Attachable = true },
-            Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/24" } } },
-        });
+        await harness.PutAsync(
+            new Network
+            {
+                Id = "n1",
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = "back" },
+                    Attachable = true,
+                },
+                Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/24" } } },
+            }
+        );
         return harness;
     }
 
     private static NetworkAttachmentConfig Back() => new() { Target = "back" };
 
-    private static ResourceAllocatorService Allocator(ControlHarness harness, int maxAttachments = 2) => new(harness.Writer, maxAttachments);
+    private static ResourceAllocatorService Allocator(ControlHarness harness, int maxAttachments = 2) =>
+        new(harness.Writer, maxAttachments);
 
     private static async Task<string> AttachAsync(
-        ControlHarness harness, NetworkAttachmentConfig config, string node = "node", int maxAttachments = 2) =>
-        (await Allocator(harness, maxAttachments).AttachNetwork(
-            new AttachNetworkRequest { Config = config, ContainerId = "c1" }, CallFrom(node))).AttachmentId;
+        ControlHarness harness,
+        NetworkAttachmentConfig config,
+        string node = "node",
+        int maxAttachments = 2
+    ) =>
+        (
+            await Allocator(harness, maxAttachments)
+                .AttachNetwork(new AttachNetworkRequest { Config = config, ContainerId = "c1" }, CallFrom(node))
+        ).AttachmentId;
 
     private static Task DetachAsync(ControlHarness harness, string id, string node = "node") =>
         Allocator(harness).DetachNetwork(new DetachNetworkRequest { AttachmentId = id }, CallFrom(node));

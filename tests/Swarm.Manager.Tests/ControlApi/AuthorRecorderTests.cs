@@ -22,7 +22,13 @@ public sealed class AuthorRecorderTests
     [InlineData(CallerRole.Client, "c1", "dashboard", "ana", "client ci (not verified: ana, dashboard)")]
     [InlineData(CallerRole.Client, "c1", "x)%0Amanager%1B", "", "client ci (not verified: xmanager)")]
     [InlineData(CallerRole.Client, "n1", "dashboard", "ana", "worker one (not verified: ana, dashboard)")]
-    public async Task Author_OfEachCaller_StartsWithWhatItsCertificateProves(CallerRole role, string id, string tool, string user, string expected)
+    public async Task Author_OfEachCaller_StartsWithWhatItsCertificateProves(
+        CallerRole role,
+        string id,
+        string tool,
+        string user,
+        string expected
+    )
     {
         using ControlHarness harness = await StartAsync(role, id);
         harness.Context.RequestHeaders.Add("swarm-tool", tool);
@@ -42,15 +48,36 @@ public sealed class AuthorRecorderTests
         web = (await harness.UpdateServiceAsync(web, static _ => { })).Service;
         web = (await harness.UpdateServiceAsync(web, static spec => spec.Replicated.Replicas = 2)).Service;
         await harness.Control.UpdateService(
-            new() { ServiceId = web.Id, ServiceVersion = web.Meta.Version, Rollback = UpdateServiceRequest.Types.Rollback.Previous }, harness.Context);
+            new()
+            {
+                ServiceId = web.Id,
+                ServiceVersion = web.Meta.Version,
+                Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+            },
+            harness.Context
+        );
         await harness.Control.RemoveService(new() { ServiceId = web.Id }, harness.Context);
         Node node = harness.State.Get<Node>("n1")!;
         await harness.Control.UpdateNode(
-            new() { NodeId = "n1", NodeVersion = node.Meta.Version, Spec = node.Spec.WithAvailability(NodeSpec.Types.Availability.Drain) }, harness.Context);
+            new()
+            {
+                NodeId = "n1",
+                NodeVersion = node.Meta.Version,
+                Spec = node.Spec.WithAvailability(NodeSpec.Types.Availability.Drain),
+            },
+            harness.Context
+        );
 
         Assert.Equal(
-            ["Changed node one availability: drain", "Removed service web ", "RolledBack service web ", "Changed service web ", "Created service web "],
-            Read(harness).Select(static r => $"{r.Action} {r.Kind} {r.Name} {r.Summary}"));
+            [
+                "Changed node one availability: drain",
+                "Removed service web ",
+                "RolledBack service web ",
+                "Changed service web ",
+                "Created service web ",
+            ],
+            Read(harness).Select(static r => $"{r.Action} {r.Kind} {r.Name} {r.Summary}")
+        );
     }
 
     [Fact]
@@ -77,11 +104,20 @@ public sealed class AuthorRecorderTests
         {
             Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(web.Id) + "forged" },
             Kind = ChangeRecords.Kind,
-            Payload = Any.Pack(new ChangeRecord { Author = "manager one", ObjectId = web.Id, SpecVersion = web.SpecVersion.Index }),
+            Payload = Any.Pack(
+                new ChangeRecord
+                {
+                    Author = "manager one",
+                    ObjectId = web.Id,
+                    SpecVersion = web.SpecVersion.Index,
+                }
+            ),
         };
 
         await ControlRules.ResourceReserved.RejectsAsync(() => harness.Control.CreateResource(forged, harness.Context));
-        await ControlRules.ResourceReserved.RejectsAsync(() => harness.Control.RemoveResource(new() { ResourceId = stored.Id }, harness.Context));
+        await ControlRules.ResourceReserved.RejectsAsync(() =>
+            harness.Control.RemoveResource(new() { ResourceId = stored.Id }, harness.Context)
+        );
         await harness.Control.CreateExtension(new() { Annotations = new Annotations { Name = "own" } }, harness.Context);
         forged.Kind = "own";
         await harness.Control.CreateResource(forged, harness.Context);
@@ -90,15 +126,26 @@ public sealed class AuthorRecorderTests
         Assert.Equal(["client ci", "client ci"], RevisionHistory.Read(harness.State, web).Select(static r => r.Author));
     }
 
-    private static IEnumerable<ChangeRecord> Read(ControlHarness harness) => ChangeRecords.Read(harness.State.All<Resource>()).Select(static r => r.Record);
+    private static IEnumerable<ChangeRecord> Read(ControlHarness harness) =>
+        ChangeRecords.Read(harness.State.All<Resource>()).Select(static r => r.Record);
 
     private static async Task<ControlHarness> StartAsync(CallerRole role, string id)
     {
         ControlHarness harness = await ControlHarness.StartAsync();
         await harness.PutClusterAsync();
-        await harness.PutAsync(new Node { Id = "n1", Spec = new NodeSpec(), Description = new NodeDescription { Hostname = "one" } });
+        await harness.PutAsync(
+            new Node
+            {
+                Id = "n1",
+                Spec = new NodeSpec(),
+                Description = new NodeDescription { Hostname = "one" },
+            }
+        );
         await harness.Writer.SubmitAsync(
-            "client", static tx => ClientRecords.Create(tx, new ClientInfo { Id = "c1", Name = "ci" }, 1), TestContext.Current.CancellationToken);
+            "client",
+            static tx => ClientRecords.Create(tx, new ClientInfo { Id = "c1", Name = "ci" }, 1),
+            TestContext.Current.CancellationToken
+        );
         harness.Context.SetCaller(new CallerIdentity(role, id));
         return harness;
     }

@@ -37,8 +37,9 @@ public sealed class ClusterPortRuleTests
         Service service = await harness.CreateServiceAsync(WithPort("web", 8080));
 
         var error = await ControlRules.PortManager.RejectsAsync(() => harness.CreateServiceAsync(WithPort("other", 4242)));
-        await ControlRules.PortManager.RejectsAsync(
-            () => harness.UpdateServiceAsync(service, static s => s.Endpoint.Ports[0].PublishedPort = 4242));
+        await ControlRules.PortManager.RejectsAsync(() =>
+            harness.UpdateServiceAsync(service, static s => s.Endpoint.Ports[0].PublishedPort = 4242)
+        );
 
         Assert.StartsWith("port 4242/tcp cannot be published", error.Message, StringComparison.Ordinal);
     }
@@ -60,8 +61,7 @@ public sealed class ClusterPortRuleTests
         using ControlHarness harness = await StartAsync();
         Service service = await harness.CreateServiceAsync(WithAddress("web", 4242, "10.0.0.9"));
 
-        await ControlRules.PortManager.RejectsAsync(
-            () => harness.UpdateServiceAsync(service, static s => s.Annotations.Labels.Clear()));
+        await ControlRules.PortManager.RejectsAsync(() => harness.UpdateServiceAsync(service, static s => s.Annotations.Labels.Clear()));
     }
 
     /// <summary>A manager joined after the service no longer published the port.</summary>
@@ -73,17 +73,28 @@ public sealed class ClusterPortRuleTests
         service = (await harness.UpdateServiceAsync(service, static s => s.Endpoint.Ports.Clear())).Service;
         harness.Roster.Set([Leader, new ManagerMember("m2", "10.0.0.2:2377", false, RaftMemberStatus.Types.Reachability.Reachable)]);
 
-        await ControlRules.PortManager.RejectsAsync(() => harness.Control.UpdateService(
-            new UpdateServiceRequest
-            {
-                ServiceId = service.Id,
-                ServiceVersion = service.Meta.Version,
-                Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-            },
-            harness.Context));
-        await ControlRules.PortManager.RejectsAsync(() => new RevisionService(harness.Writer, harness.Roster).RollBack(
-            new RollBackToRevisionRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version.Index, Revision = 1 },
-            harness.Context));
+        await ControlRules.PortManager.RejectsAsync(() =>
+            harness.Control.UpdateService(
+                new UpdateServiceRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version,
+                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                },
+                harness.Context
+            )
+        );
+        await ControlRules.PortManager.RejectsAsync(() =>
+            new RevisionService(harness.Writer, harness.Roster).RollBack(
+                new RollBackToRevisionRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version.Index,
+                    Revision = 1,
+                },
+                harness.Context
+            )
+        );
     }
 
     [Fact]
@@ -110,20 +121,40 @@ public sealed class ClusterPortRuleTests
     {
         ControlHarness harness = await ControlHarness.StartAsync();
         harness.Roster.Set([Leader]);
-        await harness.PutAsync(new Network
-        {
-            Id = "ingress", Spec = new NetworkSpec { Annotations = new Annotations { Name = "ingress" }, Ingress = true },
-        });
+        await harness.PutAsync(
+            new Network
+            {
+                Id = "ingress",
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = "ingress" },
+                    Ingress = true,
+                },
+            }
+        );
         return harness;
     }
 
     private static ServiceSpec WithPort(
-        string name, uint published, Protocol protocol = Protocol.Tcp, PublishMode mode = PublishMode.Ingress)
+        string name,
+        uint published,
+        Protocol protocol = Protocol.Tcp,
+        PublishMode mode = PublishMode.Ingress
+    )
     {
         ServiceSpec spec = Specs.Service(name);
         spec.Endpoint = new EndpointSpec
         {
-            Ports = { new PortConfig { TargetPort = 80, PublishedPort = published, PublishMode = mode, Protocol = protocol } },
+            Ports =
+            {
+                new PortConfig
+                {
+                    TargetPort = 80,
+                    PublishedPort = published,
+                    PublishMode = mode,
+                    Protocol = protocol,
+                },
+            },
         };
         return spec;
     }

@@ -30,8 +30,8 @@ public sealed class ClusterRuleTests
         AcceptsAsync(static s => s.Dispatcher = new DispatcherConfig { HeartbeatPeriod = Specs.Seconds(3) });
 
     [Fact]
-    public Task ClusterHeartbeat_Rejected() => RejectsAsync(
-        SpecRules.ClusterHeartbeat, static s => s.Dispatcher = new DispatcherConfig { HeartbeatPeriod = Specs.Seconds(-3) });
+    public Task ClusterHeartbeat_Rejected() =>
+        RejectsAsync(SpecRules.ClusterHeartbeat, static s => s.Dispatcher = new DispatcherConfig { HeartbeatPeriod = Specs.Seconds(-3) });
 
     [Fact]
     public Task ClusterExternalCa_Accepted() => AcceptsAsync(static s => s.CaConfig = External("https://ca:8888/api/v1/cfssl/sign"));
@@ -52,7 +52,11 @@ public sealed class ClusterRuleTests
         Cluster before = await harness.PutClusterAsync();
 
         Cluster after = await UpdateAsync(
-            harness, before, static _ => { }, new KeyRotation { WorkerJoinToken = worker, ManagerJoinToken = manager });
+            harness,
+            before,
+            static _ => { },
+            new KeyRotation { WorkerJoinToken = worker, ManagerJoinToken = manager }
+        );
 
         Assert.Equal(worker, after.RootCa.JoinTokens.Worker != "old-worker");
         Assert.Equal(manager, after.RootCa.JoinTokens.Manager != "old-manager");
@@ -88,16 +92,18 @@ public sealed class ClusterRuleTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         CertificateKeyPair root = harness.Issuer.CreateRoot(harness.Time.GetUtcNow());
         ByteString key = root.KeyPem;
-        await harness.PutAsync(new Cluster
-        {
-            Id = "cluster",
-            Spec = new ClusterSpec
+        await harness.PutAsync(
+            new Cluster
             {
-                Annotations = new Annotations { Name = "default" },
-                CaConfig = new CAConfig { SigningCaCert = root.CertificatePem, SigningCaKey = key },
-            },
-            RootCa = new RootCA { CaCert = root.CertificatePem, CaKey = key },
-        });
+                Id = "cluster",
+                Spec = new ClusterSpec
+                {
+                    Annotations = new Annotations { Name = "default" },
+                    CaConfig = new CAConfig { SigningCaCert = root.CertificatePem, SigningCaKey = key },
+                },
+                RootCa = new RootCA { CaCert = root.CertificatePem, CaKey = key },
+            }
+        );
         Cluster got = (await harness.Control.GetCluster(new GetClusterRequest { ClusterId = "cluster" }, harness.Context)).Cluster;
 
         Cluster answer = await UpdateAsync(harness, got, static s => s.CaConfig.NodeCertExpiry = Specs.Seconds(7200));
@@ -112,13 +118,20 @@ public sealed class ClusterRuleTests
     private static CAConfig Expiry(TimeSpan expiry) => new() { NodeCertExpiry = Duration.FromTimeSpan(expiry) };
 
     private static async Task<Cluster> UpdateAsync(
-        ControlHarness harness, Cluster cluster, Action<ClusterSpec> change, KeyRotation? rotation = null)
+        ControlHarness harness,
+        Cluster cluster,
+        Action<ClusterSpec> change,
+        KeyRotation? rotation = null
+    )
     {
         ClusterSpec spec = cluster.Spec.Clone();
         change(spec);
         var request = new UpdateClusterRequest
         {
-            ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec, Rotation = rotation,
+            ClusterId = cluster.Id,
+            ClusterVersion = cluster.Meta.Version,
+            Spec = spec,
+            Rotation = rotation,
         };
         return (await harness.Control.UpdateCluster(request, harness.Context)).Cluster;
     }

@@ -49,12 +49,14 @@ public sealed class DataRuleTests
     }
 
     [Fact]
-    public void SecretDriverData_Accepted() => SpecValidator.Validate(
-        Specs.Secret("s").WithData(ByteString.Empty).WithDriver(new Driver { Name = "vault" }));
+    public void SecretDriverData_Accepted() =>
+        SpecValidator.Validate(Specs.Secret("s").WithData(ByteString.Empty).WithDriver(new Driver { Name = "vault" }));
 
     [Fact]
-    public void SecretDriverData_Rejected() => SpecRules.SecretDriverData.Rejects(
-        static () => SpecValidator.Validate(Specs.Secret("s").WithDriver(new Driver { Name = "vault" })));
+    public void SecretDriverData_Rejected() =>
+        SpecRules.SecretDriverData.Rejects(static () =>
+            SpecValidator.Validate(Specs.Secret("s").WithDriver(new Driver { Name = "vault" }))
+        );
 
     [Fact]
     public void TemplatingLanguage_Accepted()
@@ -84,7 +86,14 @@ public sealed class DataRuleTests
 
         await UpdateAsync(harness, secret, labelled);
         await harness.Control.UpdateConfig(
-            new UpdateConfigRequest { ConfigId = config.Id, ConfigVersion = config.Meta.Version, Spec = spec }, harness.Context);
+            new UpdateConfigRequest
+            {
+                ConfigId = config.Id,
+                ConfigVersion = config.Meta.Version,
+                Spec = spec,
+            },
+            harness.Context
+        );
 
         Secret stored = harness.State.Get<Secret>(secret.Id)!;
         Assert.Equal("b", stored.Spec.Annotations.Labels["a"]);
@@ -101,9 +110,17 @@ public sealed class DataRuleTests
 
         await ControlRules.DataFixed.RejectsAsync(() => UpdateAsync(harness, secret, Specs.Secret("s", "other data")));
         await ControlRules.DataFixed.RejectsAsync(() => UpdateAsync(harness, secret, Specs.Secret("t")));
-        await ControlRules.DataFixed.RejectsAsync(() => harness.Control.UpdateConfig(
-            new UpdateConfigRequest { ConfigId = config.Id, ConfigVersion = config.Meta.Version, Spec = Specs.Config("c", "other") },
-            harness.Context));
+        await ControlRules.DataFixed.RejectsAsync(() =>
+            harness.Control.UpdateConfig(
+                new UpdateConfigRequest
+                {
+                    ConfigId = config.Id,
+                    ConfigVersion = config.Meta.Version,
+                    Spec = Specs.Config("c", "other"),
+                },
+                harness.Context
+            )
+        );
     }
 
     [Fact]
@@ -130,10 +147,12 @@ public sealed class DataRuleTests
         spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = config.Id, ResourceType = ResourceType.Config });
         await harness.CreateServiceAsync(spec);
 
-        var error = await ControlRules.DataInUse.RejectsAsync(
-            () => harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = secret.Id }, harness.Context));
-        await ControlRules.DataInUse.RejectsAsync(
-            () => harness.Control.RemoveConfig(new RemoveConfigRequest { ConfigId = config.Id }, harness.Context));
+        var error = await ControlRules.DataInUse.RejectsAsync(() =>
+            harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = secret.Id }, harness.Context)
+        );
+        await ControlRules.DataInUse.RejectsAsync(() =>
+            harness.Control.RemoveConfig(new RemoveConfigRequest { ConfigId = config.Id }, harness.Context)
+        );
 
         Assert.Equal("secret 's' is in use by the following service: web", error.Message);
     }
@@ -177,8 +196,9 @@ public sealed class DataRuleTests
         Extension extension = await CreateExtensionAsync(harness, "kind");
         await CreateResourceAsync(harness, "kind", "r");
 
-        await ControlRules.ExtensionInUse.RejectsAsync(
-            () => harness.Control.RemoveExtension(new RemoveExtensionRequest { ExtensionId = extension.Id }, harness.Context));
+        await ControlRules.ExtensionInUse.RejectsAsync(() =>
+            harness.Control.RemoveExtension(new RemoveExtensionRequest { ExtensionId = extension.Id }, harness.Context)
+        );
     }
 
     [Fact]
@@ -223,12 +243,19 @@ public sealed class DataRuleTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         await CreateExtensionAsync(harness, kind);
         Resource stored = await harness.PutAsync(
-            new Resource { Id = "r1", Kind = kind, Annotations = new Annotations { Name = $"{kind}.alice" } });
+            new Resource
+            {
+                Id = "r1",
+                Kind = kind,
+                Annotations = new Annotations { Name = $"{kind}.alice" },
+            }
+        );
 
         await ControlRules.ResourceReserved.RejectsAsync(() => CreateResourceAsync(harness, inOtherCase, "r"));
         await ControlRules.ResourceReserved.RejectsAsync(() => UpdateAsync(harness, stored, stored.Annotations));
-        await ControlRules.ResourceReserved.RejectsAsync(
-            () => harness.Control.RemoveResource(new RemoveResourceRequest { ResourceId = stored.Id }, harness.Context));
+        await ControlRules.ResourceReserved.RejectsAsync(() =>
+            harness.Control.RemoveResource(new RemoveResourceRequest { ResourceId = stored.Id }, harness.Context)
+        );
         Assert.Same(stored, harness.State.Get<Resource>("r1"));
     }
 
@@ -257,19 +284,48 @@ public sealed class DataRuleTests
     }
 
     private static async Task<Secret> UpdateAsync(ControlHarness harness, Secret secret, SecretSpec spec) =>
-        (await harness.Control.UpdateSecret(
-            new UpdateSecretRequest { SecretId = secret.Id, SecretVersion = secret.Meta.Version, Spec = spec }, harness.Context)).Secret;
+        (
+            await harness.Control.UpdateSecret(
+                new UpdateSecretRequest
+                {
+                    SecretId = secret.Id,
+                    SecretVersion = secret.Meta.Version,
+                    Spec = spec,
+                },
+                harness.Context
+            )
+        ).Secret;
 
     private static async Task<Resource> UpdateAsync(ControlHarness harness, Resource resource, Annotations annotations) =>
-        (await harness.Control.UpdateResource(
-            new UpdateResourceRequest { ResourceId = resource.Id, ResourceVersion = resource.Meta.Version, Annotations = annotations },
-            harness.Context)).Resource;
+        (
+            await harness.Control.UpdateResource(
+                new UpdateResourceRequest
+                {
+                    ResourceId = resource.Id,
+                    ResourceVersion = resource.Meta.Version,
+                    Annotations = annotations,
+                },
+                harness.Context
+            )
+        ).Resource;
 
     private static async Task<Extension> CreateExtensionAsync(ControlHarness harness, string name) =>
-        (await harness.Control.CreateExtension(
-            new CreateExtensionRequest { Annotations = new Annotations { Name = name } }, harness.Context)).Extension;
+        (
+            await harness.Control.CreateExtension(
+                new CreateExtensionRequest { Annotations = new Annotations { Name = name } },
+                harness.Context
+            )
+        ).Extension;
 
     private static async Task<Resource> CreateResourceAsync(ControlHarness harness, string kind, string name) =>
-        (await harness.Control.CreateResource(
-            new CreateResourceRequest { Annotations = new Annotations { Name = name }, Kind = kind }, harness.Context)).Resource;
+        (
+            await harness.Control.CreateResource(
+                new CreateResourceRequest
+                {
+                    Annotations = new Annotations { Name = name },
+                    Kind = kind,
+                },
+                harness.Context
+            )
+        ).Resource;
 }

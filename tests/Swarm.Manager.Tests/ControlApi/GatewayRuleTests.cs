@@ -33,9 +33,20 @@ public sealed class GatewayRuleTests
         var spec = new NodeSpec { Annotations = new Annotations { Labels = { [GatewayLabels.NodeLabel] = "true" } } };
 
         await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.CreateServiceAsync(Published("bank", "bank.example")));
-        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels.Clear()));
-        await ControlRules.GatewayAdministrator.RejectsAsync(
-            () => harness.Control.UpdateNode(new UpdateNodeRequest { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = spec }, harness.Context));
+        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+            harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels.Clear())
+        );
+        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+            harness.Control.UpdateNode(
+                new UpdateNodeRequest
+                {
+                    NodeId = node.Id,
+                    NodeVersion = node.Meta.Version,
+                    Spec = spec,
+                },
+                harness.Context
+            )
+        );
         await ControlRules.GatewayAdministrator.RejectsAsync(() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "https://ca.example"));
     }
 
@@ -43,13 +54,26 @@ public sealed class GatewayRuleTests
     public async Task Secret_OfTheManagers_OnlyAnAdministratorChangesOrRemovesIt()
     {
         using ControlHarness harness = await StartAsync();
-        await harness.Writer.SubmitAsync("test", static tx => HostSecrets.Put(tx, HostSecrets.Prefix + "shop.example", "key", "https://ca.example"));
+        await harness.Writer.SubmitAsync("test", static tx =>
+            HostSecrets.Put(tx, HostSecrets.Prefix + "shop.example", "key", "https://ca.example")
+        );
         Secret secret = harness.State.All<Secret>().Single();
         await CallAsWorkerAsync(harness);
 
-        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context));
-        await ControlRules.GatewayAdministrator.RejectsAsync(
-            () => harness.Control.UpdateSecret(new() { SecretId = secret.Id, SecretVersion = secret.Meta.Version, Spec = secret.Spec }, harness.Context));
+        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+            harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context)
+        );
+        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+            harness.Control.UpdateSecret(
+                new()
+                {
+                    SecretId = secret.Id,
+                    SecretVersion = secret.Meta.Version,
+                    Spec = secret.Spec,
+                },
+                harness.Context
+            )
+        );
 
         harness.Context.SetCaller(new CallerIdentity(CallerRole.Client, "alice"));
         await harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context);
@@ -61,12 +85,22 @@ public sealed class GatewayRuleTests
         using ControlHarness harness = await StartAsync();
         Secret own = await harness.CreateSecretAsync("own", TestCertificates.Create("shop.example", harness.Time.GetUtcNow()));
         Service shop = await harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "own"));
-        await harness.PutAsync(new Api.Objects.Extension { Id = "kind", Annotations = new Annotations { Name = HostRecords.Kind } });
-        await harness.PutAsync(new Resource
-        {
-            Id = "record", Annotations = new Annotations { Name = HostRecords.GetName("shop.example") }, Kind = HostRecords.Kind,
-            Payload = Any.Pack(new HostStatus { SecretId = own.Id }),
-        });
+        await harness.PutAsync(
+            new Api.Objects.Extension
+            {
+                Id = "kind",
+                Annotations = new Annotations { Name = HostRecords.Kind },
+            }
+        );
+        await harness.PutAsync(
+            new Resource
+            {
+                Id = "record",
+                Annotations = new Annotations { Name = HostRecords.GetName("shop.example") },
+                Kind = HostRecords.Kind,
+                Payload = Any.Pack(new HostStatus { SecretId = own.Id }),
+            }
+        );
         SecretSpec next = Specs.Secret("own", "not usable");
         new DataVersion("own", 2).ApplyTo(next.Annotations);
         await harness.PutAsync(new Secret { Id = "next", Spec = next });
@@ -87,7 +121,9 @@ public sealed class GatewayRuleTests
         await harness.CreateServiceAsync(Published("shop", "www.shop.example,*.shop.example", GatewayLabels.Certificate, "own"));
         await harness.UpdateServiceAsync(earlier, static s => s.Replicated.Replicas = 3);
 
-        await ControlRules.DataInUse.RejectsAsync(() => harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = own.Id }, harness.Context));
+        await ControlRules.DataInUse.RejectsAsync(() =>
+            harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = own.Id }, harness.Context)
+        );
     }
 
     [Fact]
@@ -100,8 +136,14 @@ public sealed class GatewayRuleTests
         (Func<Task> Call, string Text)[] cases =
         [
             (() => harness.CreateServiceAsync(Published("shop", "https://shop.example")), "is not a host name"),
-            (() => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "missing")), "there is no secret missing"),
-            (() => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "other")), "no certificate for shop.example"),
+            (
+                () => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "missing")),
+                "there is no secret missing"
+            ),
+            (
+                () => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "other")),
+                "no certificate for shop.example"
+            ),
             (() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "http://ca.example"), "use an address with HTTPS"),
             (() => SetAsync(harness, cluster, AcmeSettings.ContactLabel, "admin"), "use one e-mail address"),
             (() => SetAsync(harness, cluster, AcmeSettings.RootLabel, "root.pem"), "use certificates in PEM"),
@@ -120,9 +162,12 @@ public sealed class GatewayRuleTests
         using ControlHarness harness = await StartAsync();
         Service earlier = await harness.PutAsync(new Service { Id = "earlier", Spec = Published("earlier", "old.example", Label, "1..2") });
 
-        Exception created = await Assert.ThrowsAnyAsync<Exception>(() => harness.CreateServiceAsync(Published("shop", "shop.example", Label, "1..2")));
-        Exception updated = await Assert.ThrowsAnyAsync<Exception>(
-            () => harness.UpdateServiceAsync(earlier, static s => s.Annotations.Labels[Label] = "1..3"));
+        Exception created = await Assert.ThrowsAnyAsync<Exception>(() =>
+            harness.CreateServiceAsync(Published("shop", "shop.example", Label, "1..2"))
+        );
+        Exception updated = await Assert.ThrowsAnyAsync<Exception>(() =>
+            harness.UpdateServiceAsync(earlier, static s => s.Annotations.Labels[Label] = "1..3")
+        );
         await harness.UpdateServiceAsync(earlier, static s => s.Replicated.Replicas = 3);
 
         Assert.Contains($"there is no label {Label}: ", created.Message, StringComparison.Ordinal);
@@ -146,8 +191,12 @@ public sealed class GatewayRuleTests
         await harness.CreateServiceAsync(Published("shop", "shop.example"));
         Service api = await harness.CreateServiceAsync(Published("api", "shop.example", GatewayLabels.Path, "/api"));
 
-        var error = await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "new.example,Shop.example")));
-        await ControlRules.HostTaken.RejectsAsync(() => harness.UpdateServiceAsync(api, static s => s.Annotations.Labels[GatewayLabels.Path] = "/"));
+        var error = await ControlRules.HostTaken.RejectsAsync(() =>
+            harness.CreateServiceAsync(Published("copy", "new.example,Shop.example"))
+        );
+        await ControlRules.HostTaken.RejectsAsync(() =>
+            harness.UpdateServiceAsync(api, static s => s.Annotations.Labels[GatewayLabels.Path] = "/")
+        );
         await harness.CreateServiceAsync(Published("books", "xn--bcher-kva.example"));
         await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "B\u00dccher.example")));
 
@@ -189,7 +238,14 @@ public sealed class GatewayRuleTests
         ClusterSpec spec = cluster.Spec.Clone();
         spec.Annotations.Labels[label] = value;
         return harness.Control.UpdateCluster(
-            new UpdateClusterRequest { ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec }, harness.Context);
+            new UpdateClusterRequest
+            {
+                ClusterId = cluster.Id,
+                ClusterVersion = cluster.Meta.Version,
+                Spec = spec,
+            },
+            harness.Context
+        );
     }
 
     private static ServiceSpec Published(string name, string host, string label = "owner", string value = "me")
@@ -202,10 +258,19 @@ public sealed class GatewayRuleTests
     private static ServiceSpec WithSecret(Secret secret)
     {
         ServiceSpec spec = Specs.Service();
-        spec.Task.Container.Secrets.Add(new SecretReference
-        {
-            SecretId = secret.Id, SecretName = "key", File = new FileTarget { Name = "key", Uid = "0", Gid = "0" },
-        });
+        spec.Task.Container.Secrets.Add(
+            new SecretReference
+            {
+                SecretId = secret.Id,
+                SecretName = "key",
+                File = new FileTarget
+                {
+                    Name = "key",
+                    Uid = "0",
+                    Gid = "0",
+                },
+            }
+        );
         return spec;
     }
 }

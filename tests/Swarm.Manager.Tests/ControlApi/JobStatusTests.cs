@@ -18,15 +18,18 @@ public sealed class JobStatusTests
         Service updated = (await harness.UpdateServiceAsync(created, static s => s.Task.Container.Image = "other")).Service;
         Assert.Equal((1UL, true), (updated.GetRun(), JobRuns.HasStarted(updated)));
 
-        Service rolledBack = (await harness.Control.UpdateService(
-            new UpdateServiceRequest
-            {
-                ServiceId = updated.Id,
-                ServiceVersion = updated.Meta.Version,
-                Spec = updated.Spec,
-                Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-            },
-            harness.Context)).Service;
+        Service rolledBack = (
+            await harness.Control.UpdateService(
+                new UpdateServiceRequest
+                {
+                    ServiceId = updated.Id,
+                    ServiceVersion = updated.Meta.Version,
+                    Spec = updated.Spec,
+                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                },
+                harness.Context
+            )
+        ).Service;
         Assert.Equal((2UL, "nginx"), (rolledBack.GetRun(), rolledBack.Spec.Task.Container.Image));
         Assert.Null(rolledBack.UpdateStatus);
     }

@@ -136,11 +136,17 @@ public sealed class ListTests
 
         Assert.Equal(
             [
-                new ServiceStatus { ServiceId = service.Id, DesiredTasks = 2, RunningTasks = 1 },
+                new ServiceStatus
+                {
+                    ServiceId = service.Id,
+                    DesiredTasks = 2,
+                    RunningTasks = 1,
+                },
                 new ServiceStatus { ServiceId = second.Id, DesiredTasks = 1 },
                 new ServiceStatus { ServiceId = "gone" },
             ],
-            response.Statuses);
+            response.Statuses
+        );
     }
 
     [Fact]
@@ -158,11 +164,20 @@ public sealed class ListTests
         }
 
         ListServiceStatusesResponse response = await harness.Control.ListServiceStatuses(
-            new ListServiceStatusesRequest { Services = { job.Id } }, harness.Context);
+            new ListServiceStatusesRequest { Services = { job.Id } },
+            harness.Context
+        );
 
         Assert.Equal(
-            new ServiceStatus { ServiceId = job.Id, DesiredTasks = 1, RunningTasks = 1, CompletedTasks = 1 },
-            Assert.Single(response.Statuses));
+            new ServiceStatus
+            {
+                ServiceId = job.Id,
+                DesiredTasks = 1,
+                RunningTasks = 1,
+                CompletedTasks = 1,
+            },
+            Assert.Single(response.Statuses)
+        );
     }
 
     [Fact]
@@ -171,8 +186,9 @@ public sealed class ListTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         Service stored = await harness.CreateServiceAsync(Specs.Service());
 
-        Service filled = (await harness.Control.GetService(
-            new GetServiceRequest { ServiceId = stored.Id, InsertDefaults = true }, harness.Context)).Service;
+        Service filled = (
+            await harness.Control.GetService(new GetServiceRequest { ServiceId = stored.Id, InsertDefaults = true }, harness.Context)
+        ).Service;
 
         Assert.Equal(RestartPolicy.Types.RestartCondition.Any, filled.Spec.Task.Restart.Condition);
         Assert.Equal(5, filled.Spec.Task.Restart.Delay.Seconds);
@@ -195,24 +211,34 @@ public sealed class ListTests
         Assert.Equal(0, harness.State.Count<ClusterTask>() + harness.State.Count<Service>());
     }
 
-    private static ClusterTask Task(string id, Service service, string node, ulong slot, ObjectVersion version) => new()
-    {
-        Id = id,
-        ServiceId = service.Id,
-        NodeId = node,
-        Slot = slot,
-        Spec = service.Spec.Task,
-        SpecVersion = version,
-        ServiceAnnotations = new Annotations { Name = "web", Labels = { ["tier"] = "front" } },
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = TaskState.Running },
-    };
+    private static ClusterTask Task(string id, Service service, string node, ulong slot, ObjectVersion version) =>
+        new()
+        {
+            Id = id,
+            ServiceId = service.Id,
+            NodeId = node,
+            Slot = slot,
+            Spec = service.Spec.Task,
+            SpecVersion = version,
+            ServiceAnnotations = new Annotations { Name = "web", Labels = { ["tier"] = "front" } },
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus { State = TaskState.Running },
+        };
 
-    private static Node Node(string id, string host, NodeRole role, NodeSpec.Types.Membership membership) => new()
-    {
-        Id = id,
-        Role = role,
-        Spec = new NodeSpec { Membership = membership, Annotations = new Annotations { Labels = { ["node"] = id } } },
-        Description = new NodeDescription { Hostname = host, Engine = new EngineDescription { Labels = { ["engine"] = id } } },
-    };
+    private static Node Node(string id, string host, NodeRole role, NodeSpec.Types.Membership membership) =>
+        new()
+        {
+            Id = id,
+            Role = role,
+            Spec = new NodeSpec
+            {
+                Membership = membership,
+                Annotations = new Annotations { Labels = { ["node"] = id } },
+            },
+            Description = new NodeDescription
+            {
+                Hostname = host,
+                Engine = new EngineDescription { Labels = { ["engine"] = id } },
+            },
+        };
 }

@@ -22,8 +22,10 @@ public sealed class NetworkSpecRuleTests
     public void NetworkPredefinedLabel_Accepted() => Check(static n => n.Annotations.Labels["com.docker.swarm.other"] = "true");
 
     [Fact]
-    public void NetworkPredefinedLabel_Rejected() => SpecRules.NetworkPredefinedLabel.Rejects(
-        static () => Check(static n => n.Annotations.Labels["com.docker.swarm.predefined"] = "false"));
+    public void NetworkPredefinedLabel_Rejected() =>
+        SpecRules.NetworkPredefinedLabel.Rejects(static () =>
+            Check(static n => n.Annotations.Labels["com.docker.swarm.predefined"] = "false")
+        );
 
     [Fact]
     public void NetworkIngressDriver_Accepted()
@@ -33,8 +35,10 @@ public sealed class NetworkSpecRuleTests
     }
 
     [Fact]
-    public void NetworkIngressDriver_Rejected() => SpecRules.NetworkIngressDriver.Rejects(
-        static () => Check(static n => (n.Ingress, n.DriverConfig) = (true, new Driver { Name = "bridge" })));
+    public void NetworkIngressDriver_Rejected() =>
+        SpecRules.NetworkIngressDriver.Rejects(static () =>
+            Check(static n => (n.Ingress, n.DriverConfig) = (true, new Driver { Name = "bridge" }))
+        );
 
     [Theory]
     [InlineData("overlay")]
@@ -55,14 +59,17 @@ public sealed class NetworkSpecRuleTests
         Check(static n => (n.DriverConfig, n.Network) = (new Driver { Name = "macvlan" }, "settings"));
 
     [Fact]
-    public void NetworkSettingsSource_Rejected() => SpecRules.NetworkSettingsSource.Rejects(static () => Check(static n => n.Network = "settings"));
+    public void NetworkSettingsSource_Rejected() =>
+        SpecRules.NetworkSettingsSource.Rejects(static () => Check(static n => n.Network = "settings"));
 
     [Fact]
     public void NetworkAddressDriver_Accepted() => Check(static n => n.Ipam = new IPAMOptions { Driver = new Driver { Name = "default" } });
 
     [Fact]
-    public void NetworkAddressDriver_Rejected() => SpecRules.NetworkAddressDriver.Rejects(
-        static () => Check(static n => n.Ipam = new IPAMOptions { Driver = new Driver { Name = "infoblox" } }));
+    public void NetworkAddressDriver_Rejected() =>
+        SpecRules.NetworkAddressDriver.Rejects(static () =>
+            Check(static n => n.Ipam = new IPAMOptions { Driver = new Driver { Name = "infoblox" } })
+        );
 
     [Theory]
     [InlineData("10.5.0.0/24")]
@@ -93,8 +100,12 @@ public sealed class NetworkSpecRuleTests
     public void NetworkSubnetSize_Accepted()
     {
         CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/29" });
-        Check(static n => (n.DriverConfig, n.Ipam) = (
-            new Driver { Name = "macvlan" }, new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/30" } } }));
+        Check(static n =>
+            (n.DriverConfig, n.Ipam) = (
+                new Driver { Name = "macvlan" },
+                new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.5.0.0/30" } } }
+            )
+        );
     }
 
     [Theory]
@@ -107,15 +118,26 @@ public sealed class NetworkSpecRuleTests
     public void NetworkSubnetsSeparate_Accepted()
     {
         CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24" }, new IPAMConfig { Subnet = "fd00:5::/64" });
-        Check(static n => (n.DriverConfig, n.Ipam) = (new Driver { Name = "macvlan" }, new IPAMOptions
-        {
-            Configs = { new IPAMConfig { Subnet = "10.5.0.0/24" }, new IPAMConfig { Subnet = "10.5.1.0/24" } },
-        }));
+        Check(static n =>
+            (n.DriverConfig, n.Ipam) = (
+                new Driver { Name = "macvlan" },
+                new IPAMOptions
+                {
+                    Configs =
+                    {
+                        new IPAMConfig { Subnet = "10.5.0.0/24" },
+                        new IPAMConfig { Subnet = "10.5.1.0/24" },
+                    },
+                }
+            )
+        );
     }
 
     [Fact]
-    public void NetworkSubnetsSeparate_Rejected() => SpecRules.NetworkSubnetsSeparate.Rejects(
-        static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.1.0/24" }, new IPAMConfig { Subnet = "10.5.0.0/16" }));
+    public void NetworkSubnetsSeparate_Rejected() =>
+        SpecRules.NetworkSubnetsSeparate.Rejects(static () =>
+            CheckSubnets(new IPAMConfig { Subnet = "10.5.1.0/24" }, new IPAMConfig { Subnet = "10.5.0.0/16" })
+        );
 
     [Fact]
     public void NetworkSubnetKinds_Accepted() => NetworkSubnetsSeparate_Accepted();
@@ -124,15 +146,15 @@ public sealed class NetworkSpecRuleTests
     [InlineData("10.5.0.0/24", "10.5.1.0/24")]
     [InlineData("fd00:5::/64", "fd00:6::/64")]
     [InlineData("0.0.0.0/24", "0.0.0.0/26")]
-    public void NetworkSubnetKinds_Rejected(string first, string second) => SpecRules.NetworkSubnetKinds.Rejects(
-        () => CheckSubnets(new IPAMConfig { Subnet = first }, new IPAMConfig { Subnet = second }));
+    public void NetworkSubnetKinds_Rejected(string first, string second) =>
+        SpecRules.NetworkSubnetKinds.Rejects(() => CheckSubnets(new IPAMConfig { Subnet = first }, new IPAMConfig { Subnet = second }));
 
     [Fact]
     public void NetworkRange_Accepted() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = "10.5.0.128/25" });
 
     [Fact]
-    public void NetworkRange_Rejected() => SpecRules.NetworkRange.Rejects(
-        static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = "10.5.0.128" }));
+    public void NetworkRange_Rejected() =>
+        SpecRules.NetworkRange.Rejects(static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = "10.5.0.128" }));
 
     [Fact]
     public void NetworkRangeInSubnet_Accepted() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = "10.5.0.0/24" });
@@ -141,22 +163,24 @@ public sealed class NetworkSpecRuleTests
     [InlineData("10.6.0.0/25")]
     [InlineData("10.5.0.0/16")]
     [InlineData("fd00:5::/64")]
-    public void NetworkRangeInSubnet_Rejected(string range) => SpecRules.NetworkRangeInSubnet.Rejects(
-        () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = range }));
+    public void NetworkRangeInSubnet_Rejected(string range) =>
+        SpecRules.NetworkRangeInSubnet.Rejects(() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Range = range }));
 
     [Fact]
     public void NetworkGateway_Accepted() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "10.5.0.254" });
 
     [Fact]
-    public void NetworkGateway_Rejected() => SpecRules.NetworkGateway.Rejects(
-        static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "router" }));
+    public void NetworkGateway_Rejected() =>
+        SpecRules.NetworkGateway.Rejects(static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "router" }));
 
     [Fact]
     public void NetworkGatewayInSubnet_Accepted() => NetworkGateway_Accepted();
 
     [Fact]
-    public void NetworkGatewayInSubnet_Rejected() => SpecRules.NetworkGatewayInSubnet.Rejects(
-        static () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "10.5.1.1" }));
+    public void NetworkGatewayInSubnet_Rejected() =>
+        SpecRules.NetworkGatewayInSubnet.Rejects(static () =>
+            CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Gateway = "10.5.1.1" })
+        );
 
     [Fact]
     public void NetworkReserved_Accepted() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Reserved = { ["nas"] = "10.5.0.9" } });
@@ -164,8 +188,8 @@ public sealed class NetworkSpecRuleTests
     [Theory]
     [InlineData("10.6.0.9")]
     [InlineData("nas.example")]
-    public void NetworkReserved_Rejected(string address) => SpecRules.NetworkReserved.Rejects(
-        () => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Reserved = { ["nas"] = address } }));
+    public void NetworkReserved_Rejected(string address) =>
+        SpecRules.NetworkReserved.Rejects(() => CheckSubnets(new IPAMConfig { Subnet = "10.5.0.0/24", Reserved = { ["nas"] = address } }));
 
     [Theory]
     [InlineData("1280")]
@@ -205,7 +229,13 @@ public sealed class NetworkSpecRuleTests
 
     private static void Publish(ServiceSpec spec, string value)
     {
-        spec.Endpoint = new EndpointSpec { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080 } } };
+        spec.Endpoint = new EndpointSpec
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 8080 },
+            },
+        };
         spec.Annotations.Labels["swarm.ext.v1.publish.80-tcp"] = value;
     }
 }

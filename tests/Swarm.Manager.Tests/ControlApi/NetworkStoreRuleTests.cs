@@ -41,19 +41,48 @@ public sealed class NetworkStoreRuleTests
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
 
-        Network first = await CreateAsync(harness, new NetworkSpec { Annotations = new Annotations { Name = "one" }, Ingress = true });
+        Network first = await CreateAsync(
+            harness,
+            new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "one" },
+                Ingress = true,
+            }
+        );
         await RemoveAsync(harness, first.Id);
-        await CreateAsync(harness, new NetworkSpec { Annotations = new Annotations { Name = "two" }, Ingress = true });
+        await CreateAsync(
+            harness,
+            new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "two" },
+                Ingress = true,
+            }
+        );
     }
 
     [Fact]
     public async Task NetworkIngressPresent_Rejected()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
-        Network first = await CreateAsync(harness, new NetworkSpec { Annotations = new Annotations { Name = "one" }, Ingress = true });
+        Network first = await CreateAsync(
+            harness,
+            new NetworkSpec
+            {
+                Annotations = new Annotations { Name = "one" },
+                Ingress = true,
+            }
+        );
 
-        var error = await ControlRules.NetworkIngressPresent.RejectsAsync(
-            () => CreateAsync(harness, new NetworkSpec { Annotations = new Annotations { Name = "two" }, Ingress = true }));
+        var error = await ControlRules.NetworkIngressPresent.RejectsAsync(() =>
+            CreateAsync(
+                harness,
+                new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = "two" },
+                    Ingress = true,
+                }
+            )
+        );
 
         Assert.Equal($"ingress network ({first.Id}) is already present", error.Message);
     }
@@ -88,8 +117,7 @@ public sealed class NetworkStoreRuleTests
         var error = await ControlRules.NetworkOverlap.RejectsAsync(() => CreateAsync(harness, Spec("b", "10.5.0.0/16")));
         await ControlRules.NetworkOverlap.RejectsAsync(() => CreateAsync(harness, Spec("b", "10.0.1.128/25")));
 
-        Assert.Equal(
-            "subnet 10.5.0.0/16 overlaps with subnet 10.5.0.0/24 of network requested: use another subnet", error.Message);
+        Assert.Equal("subnet 10.5.0.0/16 overlaps with subnet 10.5.0.0/24 of network requested: use another subnet", error.Message);
     }
 
     [Fact]
@@ -128,10 +156,14 @@ public sealed class NetworkStoreRuleTests
     {
         using ControlHarness harness = await StartWithPoolAsync("10.20.0.0/23");
         Network first = await CreateAsync(harness, Spec("first"));
-        await harness.PutAsync(new Network
-        {
-            Id = "n", Spec = Spec("second"), Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.20.1.0/24" } } },
-        });
+        await harness.PutAsync(
+            new Network
+            {
+                Id = "n",
+                Spec = Spec("second"),
+                Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.20.1.0/24" } } },
+            }
+        );
 
         var error = await ControlRules.NetworkPoolsFull.RejectsAsync(() => CreateAsync(harness, Spec("third")));
         await ControlRules.NetworkPoolsFull.RejectsAsync(() => CreateAsync(harness, Spec("third", "0.0.0.0/26")));
@@ -139,7 +171,8 @@ public sealed class NetworkStoreRuleTests
         Assert.Equal(
             "the address pools (10.20.0.0/23) have no free subnet of the size /24: remove unused networks, or create the network with its "
                 + "own subnet",
-            error.Message);
+            error.Message
+        );
         Assert.Equal(2, harness.State.Count<Network>());
         await RemoveAsync(harness, first.Id);
         await CreateAsync(harness, Spec("third"));
@@ -207,18 +240,24 @@ public sealed class NetworkStoreRuleTests
         Network front = await CreateAsync(harness, Spec("front"));
         Service service = await harness.CreateServiceAsync(OnNetworks("back"));
         await PutNodeAsync(harness);
-        await harness.PutAsync(new ClusterTask
-        {
-            Id = "attached",
-            NodeId = "n7",
-            DesiredState = TaskState.Running,
-            Status = new ClusterTaskStatus { State = TaskState.Running, Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" } },
-            Spec = new TaskSpec
+        await harness.PutAsync(
+            new ClusterTask
             {
-                Attachment = new NetworkAttachmentSpec(),
-                Networks = { new NetworkAttachmentConfig { Target = front.Id } },
-            },
-        });
+                Id = "attached",
+                NodeId = "n7",
+                DesiredState = TaskState.Running,
+                Status = new ClusterTaskStatus
+                {
+                    State = TaskState.Running,
+                    Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" },
+                },
+                Spec = new TaskSpec
+                {
+                    Attachment = new NetworkAttachmentSpec(),
+                    Networks = { new NetworkAttachmentConfig { Target = front.Id } },
+                },
+            }
+        );
 
         var byService = await ControlRules.NetworkInUse.RejectsAsync(() => RemoveAsync(harness, back.Id));
         var byContainer = await ControlRules.NetworkInUse.RejectsAsync(() => RemoveAsync(harness, front.Id));
@@ -295,37 +334,46 @@ public sealed class NetworkStoreRuleTests
     private static async Task<ControlHarness> StartWithPoolAsync(string pool = "10.20.0.0/16")
     {
         ControlHarness harness = await ControlHarness.StartAsync();
-        await harness.PutAsync(new Cluster
-        {
-            Id = "cluster",
-            Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
-            DefaultAddressPool = { pool },
-            SubnetSize = 24,
-        });
+        await harness.PutAsync(
+            new Cluster
+            {
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
+                DefaultAddressPool = { pool },
+                SubnetSize = 24,
+            }
+        );
         return harness;
     }
 
     // The node uses another address for traffic between tasks than for its connection to managers.
-    private static Task<Node> PutNodeAsync(ControlHarness harness) => harness.PutAsync(new Node
-    {
-        Id = "n7",
-        Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "198.18.0.7" },
-        Description = new NodeDescription
-        {
-            Hostname = "machine-7", Engine = new EngineDescription { Labels = { [DataPath.AddressLabel] = "10.5.0.7" } },
-        },
-    });
+    private static Task<Node> PutNodeAsync(ControlHarness harness) =>
+        harness.PutAsync(
+            new Node
+            {
+                Id = "n7",
+                Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "198.18.0.7" },
+                Description = new NodeDescription
+                {
+                    Hostname = "machine-7",
+                    Engine = new EngineDescription { Labels = { [DataPath.AddressLabel] = "10.5.0.7" } },
+                },
+            }
+        );
 
     // The controller DefaultNetworks creates this network in each cluster.
-    private static Task<Network> PutHostNetworkAsync(ControlHarness harness) => harness.PutAsync(new Network
-    {
-        Id = "n-host",
-        Spec = new NetworkSpec
-        {
-            Annotations = new Annotations { Name = "host", Labels = { ["com.docker.swarm.predefined"] = "true" } },
-            DriverConfig = new Driver { Name = "host" },
-        },
-    });
+    private static Task<Network> PutHostNetworkAsync(ControlHarness harness) =>
+        harness.PutAsync(
+            new Network
+            {
+                Id = "n-host",
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = "host", Labels = { ["com.docker.swarm.predefined"] = "true" } },
+                    DriverConfig = new Driver { Name = "host" },
+                },
+            }
+        );
 
     private static async Task<Network> CreateAsync(ControlHarness harness, NetworkSpec spec) =>
         (await harness.Control.CreateNetwork(new CreateNetworkRequest { Spec = spec }, harness.Context)).Network;
@@ -333,13 +381,12 @@ public sealed class NetworkStoreRuleTests
     private static Task RemoveAsync(ControlHarness harness, string id) =>
         harness.Control.RemoveNetwork(new RemoveNetworkRequest { NetworkId = id }, harness.Context);
 
-    private static NetworkSpec Spec(string name, params string[] subnets) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Ipam = subnets.Length == 0
-            ? null
-            : new IPAMOptions { Configs = { subnets.Select(static s => new IPAMConfig { Subnet = s }) } },
-    };
+    private static NetworkSpec Spec(string name, params string[] subnets) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Ipam = subnets.Length == 0 ? null : new IPAMOptions { Configs = { subnets.Select(static s => new IPAMConfig { Subnet = s }) } },
+        };
 
     private static ServiceSpec OnNetworks(params string[] networks)
     {
@@ -351,7 +398,18 @@ public sealed class NetworkStoreRuleTests
     private static ServiceSpec Publishing(PublishMode mode)
     {
         ServiceSpec spec = Specs.Service();
-        spec.Endpoint = new EndpointSpec { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080, PublishMode = mode } } };
+        spec.Endpoint = new EndpointSpec
+        {
+            Ports =
+            {
+                new PortConfig
+                {
+                    TargetPort = 80,
+                    PublishedPort = 8080,
+                    PublishMode = mode,
+                },
+            },
+        };
         return spec;
     }
 }

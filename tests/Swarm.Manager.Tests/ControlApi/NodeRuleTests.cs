@@ -35,8 +35,9 @@ public sealed class NodeRuleTests
         using ControlHarness harness = await ThreeManagersAsync(1, "m1");
         await PutAsync(harness, "m2", NodeRole.Manager);
 
-        await ControlRules.NodeLastManager.RejectsAsync(
-            () => UpdateAsync(harness, harness.State.Get<Node>("m1")!, static s => s.DesiredRole = NodeRole.Worker));
+        await ControlRules.NodeLastManager.RejectsAsync(() =>
+            UpdateAsync(harness, harness.State.Get<Node>("m1")!, static s => s.DesiredRole = NodeRole.Worker)
+        );
     }
 
     [Fact]
@@ -46,8 +47,9 @@ public sealed class NodeRuleTests
         await PutAsync(harness, "manager-that-left", NodeRole.Manager);
         await UpdateAsync(harness, harness.State.Get<Node>("m1")!, static s => s.DesiredRole = NodeRole.Worker);
 
-        await ControlRules.NodeLastManager.RejectsAsync(
-            () => UpdateAsync(harness, harness.State.Get<Node>("m2")!, static s => s.DesiredRole = NodeRole.Worker));
+        await ControlRules.NodeLastManager.RejectsAsync(() =>
+            UpdateAsync(harness, harness.State.Get<Node>("m2")!, static s => s.DesiredRole = NodeRole.Worker)
+        );
     }
 
     [Theory]
@@ -69,8 +71,9 @@ public sealed class NodeRuleTests
     {
         using ControlHarness harness = await ThreeManagersAsync(managers, reachable);
 
-        await ControlRules.NodeDemoteQuorum.RejectsAsync(
-            () => UpdateAsync(harness, harness.State.Get<Node>(id)!, static s => s.DesiredRole = NodeRole.Worker));
+        await ControlRules.NodeDemoteQuorum.RejectsAsync(() =>
+            UpdateAsync(harness, harness.State.Get<Node>(id)!, static s => s.DesiredRole = NodeRole.Worker)
+        );
     }
 
     [Fact]
@@ -196,8 +199,17 @@ public sealed class NodeRuleTests
         {
             ClusterSpec spec = cluster.Spec.Clone();
             spec.CaConfig = new CAConfig { NodeCertExpiry = Specs.Seconds(seconds) };
-            cluster = (await harness.Control.UpdateCluster(
-                new UpdateClusterRequest { ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec }, harness.Context)).Cluster;
+            cluster = (
+                await harness.Control.UpdateCluster(
+                    new UpdateClusterRequest
+                    {
+                        ClusterId = cluster.Id,
+                        ClusterVersion = cluster.Meta.Version,
+                        Spec = spec,
+                    },
+                    harness.Context
+                )
+            ).Cluster;
         }
 
         harness.Time.Advance(TimeSpan.FromDays(1));
@@ -214,13 +226,15 @@ public sealed class NodeRuleTests
         await PutAsync(harness, "w1", NodeRole.Worker);
         for (int i = 0; i < 8; i++)
         {
-            await harness.PutAsync(new ClusterTask
-            {
-                Id = "t" + i,
-                NodeId = "w1",
-                Status = new ClusterTaskStatus { State = TaskState.Running },
-                Annotations = new Annotations { Labels = { ["big"] = new string('x', 200 * 1024) } },
-            });
+            await harness.PutAsync(
+                new ClusterTask
+                {
+                    Id = "t" + i,
+                    NodeId = "w1",
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                    Annotations = new Annotations { Labels = { ["big"] = new string('x', 200 * 1024) } },
+                }
+            );
         }
 
         await RemoveAsync(harness, "w1");
@@ -235,16 +249,19 @@ public sealed class NodeRuleTests
         foreach (string id in new[] { "m1", "m2", "m3" }.Take(managers))
         {
             await PutAsync(harness, id, NodeRole.Manager);
-            members.Add(new ManagerMember(
-                id,
-                id + ":4242",
-                id == "m1",
-                reachable.Contains(id, StringComparison.Ordinal)
-                    ? RaftMemberStatus.Types.Reachability.Reachable
-                    : RaftMemberStatus.Types.Reachability.Unreachable)
-            {
-                IsLearner = id == learner,
-            });
+            members.Add(
+                new ManagerMember(
+                    id,
+                    id + ":4242",
+                    id == "m1",
+                    reachable.Contains(id, StringComparison.Ordinal)
+                        ? RaftMemberStatus.Types.Reachability.Reachable
+                        : RaftMemberStatus.Types.Reachability.Unreachable
+                )
+                {
+                    IsLearner = id == learner,
+                }
+            );
         }
 
         harness.Roster.Set(members);
@@ -252,21 +269,34 @@ public sealed class NodeRuleTests
     }
 
     private static Task<Node> PutAsync(
-        ControlHarness harness, string id, NodeRole role, NodeStatus.Types.State state = NodeStatus.Types.State.Down) =>
-        harness.PutAsync(new Node
-        {
-            Id = id,
-            Spec = new NodeSpec { DesiredRole = role, Membership = NodeSpec.Types.Membership.Accepted },
-            Role = role,
-            Status = new NodeStatus { State = state },
-        });
+        ControlHarness harness,
+        string id,
+        NodeRole role,
+        NodeStatus.Types.State state = NodeStatus.Types.State.Down
+    ) =>
+        harness.PutAsync(
+            new Node
+            {
+                Id = id,
+                Spec = new NodeSpec { DesiredRole = role, Membership = NodeSpec.Types.Membership.Accepted },
+                Role = role,
+                Status = new NodeStatus { State = state },
+            }
+        );
 
     private static async Task<UpdateNodeResponse> UpdateAsync(ControlHarness harness, Node node, Action<NodeSpec> change)
     {
         NodeSpec spec = node.Spec.Clone();
         change(spec);
         return await harness.Control.UpdateNode(
-            new UpdateNodeRequest { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = spec }, harness.Context);
+            new UpdateNodeRequest
+            {
+                NodeId = node.Id,
+                NodeVersion = node.Meta.Version,
+                Spec = spec,
+            },
+            harness.Context
+        );
     }
 
     private static async Task RemoveAsync(ControlHarness harness, string id, bool force = false) =>

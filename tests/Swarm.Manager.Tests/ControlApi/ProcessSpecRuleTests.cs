@@ -11,8 +11,7 @@ namespace Swarm.Manager.Tests.ControlApi;
 public sealed class ProcessSpecRuleTests
 {
     [Fact]
-    public void ProcessPayload_Accepted() =>
-        Specs.CheckProcess(static _ => { });
+    public void ProcessPayload_Accepted() => Specs.CheckProcess(static _ => { });
 
     [Fact]
     public void ProcessPayload_Rejected()
@@ -26,18 +25,15 @@ public sealed class ProcessSpecRuleTests
     }
 
     [Fact]
-    public void ProcessCommand_Accepted() =>
-        Specs.CheckProcess(static p => p.Command = "/bin/sleep");
+    public void ProcessCommand_Accepted() => Specs.CheckProcess(static p => p.Command = "/bin/sleep");
 
     [Theory]
     [InlineData("")]
     [InlineData("  ")]
-    public void ProcessCommand_Rejected(string value) => SpecRules.ProcessCommand.Rejects(
-        () => Specs.CheckProcess(p => p.Command = value));
+    public void ProcessCommand_Rejected(string value) => SpecRules.ProcessCommand.Rejects(() => Specs.CheckProcess(p => p.Command = value));
 
     [Fact]
-    public void ProcessText_Accepted() =>
-        Specs.CheckProcess(static p => p.Args.Add("ä \n $HOME"));
+    public void ProcessText_Accepted() => Specs.CheckProcess(static p => p.Args.Add("ä \n $HOME"));
 
     [Theory]
     [InlineData("command")]
@@ -45,40 +41,35 @@ public sealed class ProcessSpecRuleTests
     [InlineData("env")]
     [InlineData("dir")]
     [InlineData("user")]
-    public void ProcessText_Rejected(string field) => SpecRules.ProcessText.Rejects(
-        () => Specs.CheckProcess(Zero(field)));
+    public void ProcessText_Rejected(string field) => SpecRules.ProcessText.Rejects(() => Specs.CheckProcess(Zero(field)));
 
     [Fact]
-    public void ProcessEnvironment_Accepted() =>
-        Specs.CheckProcess(static p => p.Env.AddRange(["A=1", "B=", "C=a=b"]));
+    public void ProcessEnvironment_Accepted() => Specs.CheckProcess(static p => p.Env.AddRange(["A=1", "B=", "C=a=b"]));
 
     [Theory]
     [InlineData("A")]
     [InlineData("=1")]
-    public void ProcessEnvironment_Rejected(string value) => SpecRules.ProcessEnvironment.Rejects(
-        () => Specs.CheckProcess(p => p.Env.Add(value)));
+    public void ProcessEnvironment_Rejected(string value) =>
+        SpecRules.ProcessEnvironment.Rejects(() => Specs.CheckProcess(p => p.Env.Add(value)));
 
     [Fact]
-    public void ProcessDirectory_Accepted() =>
-        Specs.CheckProcess(static p => p.Dir = "/tmp");
+    public void ProcessDirectory_Accepted() => Specs.CheckProcess(static p => p.Dir = "/tmp");
 
     [Fact]
-    public void ProcessDirectory_Rejected() => SpecRules.ProcessDirectory.Rejects(
-        static () => Specs.CheckProcess(static p => p.Dir = "tmp"));
+    public void ProcessDirectory_Rejected() =>
+        SpecRules.ProcessDirectory.Rejects(static () => Specs.CheckProcess(static p => p.Dir = "tmp"));
 
     [Theory]
     [InlineData("")]
     [InlineData("www-data")]
     [InlineData("1000:1000")]
-    public void ProcessUser_Accepted(string value) =>
-        Specs.CheckProcess(p => p.User = value);
+    public void ProcessUser_Accepted(string value) => Specs.CheckProcess(p => p.User = value);
 
     [Theory]
     [InlineData("a:b:c")]
     [InlineData(":a")]
     [InlineData("a b")]
-    public void ProcessUser_Rejected(string value) => SpecRules.ProcessUser.Rejects(
-        () => Specs.CheckProcess(p => p.User = value));
+    public void ProcessUser_Rejected(string value) => SpecRules.ProcessUser.Rejects(() => Specs.CheckProcess(p => p.User = value));
 
     [Theory]
     [InlineData("")]
@@ -86,8 +77,7 @@ public sealed class ProcessSpecRuleTests
     [InlineData("term")]
     [InlineData("15")]
     [InlineData("SIGRTMIN+3")]
-    public void StopSignal_Accepted(string value) =>
-        Specs.CheckProcess(p => p.StopSignal = value);
+    public void StopSignal_Accepted(string value) => Specs.CheckProcess(p => p.StopSignal = value);
 
     [Theory]
     [InlineData("SIGNOPE")]
@@ -95,12 +85,10 @@ public sealed class ProcessSpecRuleTests
     [InlineData("65")]
     [InlineData("SIG")]
     [InlineData("RTMIN+99")]
-    public void StopSignal_Rejected(string value) => SpecRules.StopSignal.Rejects(
-        () => Specs.CheckProcess(p => p.StopSignal = value));
+    public void StopSignal_Rejected(string value) => SpecRules.StopSignal.Rejects(() => Specs.CheckProcess(p => p.StopSignal = value));
 
     [Fact]
-    public void StopGrace_Accepted() =>
-        Specs.CheckProcess(static p => p.StopGracePeriod = Specs.Seconds(0));
+    public void StopGrace_Accepted() => Specs.CheckProcess(static p => p.StopGracePeriod = Specs.Seconds(0));
 
     [Fact]
     public void StopGrace_Rejected()
@@ -109,16 +97,27 @@ public sealed class ProcessSpecRuleTests
         SpecRules.StopGrace.Rejects(() => Specs.CheckProcess(static p => p.StopGracePeriod = Specs.Seconds(-1)));
     }
 
-    private static Action<ProcessSpec> Zero(string field) => p =>
-    {
-        const string Bad = "a\0b";
-        switch (field)
+    private static Action<ProcessSpec> Zero(string field) =>
+        p =>
         {
-            case "command": p.Command = Bad; break;
-            case "args": p.Args.Add(Bad); break;
-            case "env": p.Env.Add("A=" + Bad); break;
-            case "dir": p.Dir = "/" + Bad; break;
-            default: p.User = Bad; break;
-        }
-    };
+            const string Bad = "a\0b";
+            switch (field)
+            {
+                case "command":
+                    p.Command = Bad;
+                    break;
+                case "args":
+                    p.Args.Add(Bad);
+                    break;
+                case "env":
+                    p.Env.Add("A=" + Bad);
+                    break;
+                case "dir":
+                    p.Dir = "/" + Bad;
+                    break;
+                default:
+                    p.User = Bad;
+                    break;
+            }
+        };
 }

@@ -56,7 +56,8 @@ public sealed class RootChangeTests
     {
         await RejectsAsync(ControlRules.ClusterSigningKey, static (harness, config) => config.SigningCaKey = CreateRoot(harness).KeyPem);
         await RejectsAsync(ControlRules.ClusterSigningKey, static (harness, config) =>
-            (config.SigningCaCert, config.SigningCaKey) = (CreateRoot(harness).CertificatePem, CreateRoot(harness).KeyPem));
+            (config.SigningCaCert, config.SigningCaKey) = (CreateRoot(harness).CertificatePem, CreateRoot(harness).KeyPem)
+        );
     }
 
     [Fact]
@@ -65,24 +66,30 @@ public sealed class RootChangeTests
     [Fact]
     public async Task ClusterSigningCertificate_Rejected()
     {
-        await RejectsAsync(
-            ControlRules.ClusterSigningCertificate, static (_, config) => config.SigningCaCert = ByteString.CopyFromUtf8("nonsense"));
+        await RejectsAsync(ControlRules.ClusterSigningCertificate, static (_, config) =>
+            config.SigningCaCert = ByteString.CopyFromUtf8("nonsense")
+        );
         await RejectsAsync(ControlRules.ClusterSigningCertificate, static (harness, config) =>
-            Set(config, harness.Issuer.CreateRoot(harness.Time.GetUtcNow().AddYears(-20).AddMonths(11))));
+            Set(config, harness.Issuer.CreateRoot(harness.Time.GetUtcNow().AddYears(-20).AddMonths(11)))
+        );
     }
 
     [Fact]
-    public Task ClusterExternalSigner_Accepted() => AcceptsAsync(static (harness, config) =>
-    {
-        config.SigningCaCert = CreateRoot(harness).CertificatePem;
-        config.ExternalCas.Add(new ExternalCA { Url = Address, CaCert = config.SigningCaCert });
-    });
+    public Task ClusterExternalSigner_Accepted() =>
+        AcceptsAsync(
+            static (harness, config) =>
+            {
+                config.SigningCaCert = CreateRoot(harness).CertificatePem;
+                config.ExternalCas.Add(new ExternalCA { Url = Address, CaCert = config.SigningCaCert });
+            }
+        );
 
     [Fact]
     public async Task ClusterExternalSigner_Rejected()
     {
-        await RejectsAsync(
-            ControlRules.ClusterExternalSigner, static (harness, config) => config.SigningCaCert = CreateRoot(harness).CertificatePem);
+        await RejectsAsync(ControlRules.ClusterExternalSigner, static (harness, config) =>
+            config.SigningCaCert = CreateRoot(harness).CertificatePem
+        );
         await RejectsAsync(ControlRules.ClusterExternalSigner, static (harness, config) =>
         {
             harness.External.IsReachable = false;
@@ -115,11 +122,11 @@ public sealed class RootChangeTests
         await UseExternalAsync(harness);
 
         await ControlRules.ClusterExternalToExternal.RejectsAsync(() => UpdateAsync(harness, config =>
-        {
-            config.ForceRotate++;
-            config.SigningCaCert = CreateRoot(harness).CertificatePem;
-            config.ExternalCas.Add(new ExternalCA { Url = Address, CaCert = config.SigningCaCert });
-        }));
+            {
+                config.ForceRotate++;
+                config.SigningCaCert = CreateRoot(harness).CertificatePem;
+                config.ExternalCas.Add(new ExternalCA { Url = Address, CaCert = config.SigningCaCert });
+            }));
     }
 
     private static CertificateKeyPair CreateRoot(ControlHarness harness) => harness.Issuer.CreateRoot(harness.Time.GetUtcNow());
@@ -134,16 +141,18 @@ public sealed class RootChangeTests
     private static async Task<CertificateKeyPair> UseExternalAsync(ControlHarness harness)
     {
         CertificateKeyPair root = CreateRoot(harness);
-        await harness.PutAsync(new Cluster
-        {
-            Id = "cluster",
-            Spec = new ClusterSpec
+        await harness.PutAsync(
+            new Cluster
             {
-                Annotations = new Annotations { Name = "default" },
-                CaConfig = new CAConfig { ExternalCas = { new ExternalCA { Url = Address } } },
-            },
-            RootCa = new RootCA { CaCert = root.CertificatePem },
-        });
+                Id = "cluster",
+                Spec = new ClusterSpec
+                {
+                    Annotations = new Annotations { Name = "default" },
+                    CaConfig = new CAConfig { ExternalCas = { new ExternalCA { Url = Address } } },
+                },
+                RootCa = new RootCA { CaCert = root.CertificatePem },
+            }
+        );
         return root;
     }
 
@@ -152,7 +161,12 @@ public sealed class RootChangeTests
         Cluster stored = harness.State.Get<Cluster>("cluster")!;
         ClusterSpec spec = stored.Spec.Clone();
         change(spec.CaConfig ??= new CAConfig());
-        var request = new UpdateClusterRequest { ClusterId = stored.Id, ClusterVersion = stored.Meta.Version, Spec = spec };
+        var request = new UpdateClusterRequest
+        {
+            ClusterId = stored.Id,
+            ClusterVersion = stored.Meta.Version,
+            Spec = spec,
+        };
         Cluster response = (await harness.Control.UpdateCluster(request, harness.Context)).Cluster;
         Assert.True(response.RootCa.RootRotation?.CaKey.IsEmpty ?? true);
         return harness.State.Get<Cluster>("cluster")!.RootCa;

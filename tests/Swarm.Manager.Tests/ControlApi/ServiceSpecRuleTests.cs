@@ -9,16 +9,13 @@ namespace Swarm.Manager.Tests.ControlApi;
 public sealed class ServiceSpecRuleTests
 {
     [Fact]
-    public void SpecPresent_Accepted() =>
-        Specs.Check(static _ => { });
+    public void SpecPresent_Accepted() => Specs.Check(static _ => { });
 
     [Fact]
-    public void SpecPresent_Rejected() => SpecRules.SpecPresent.Rejects(
-        static () => Specs.Check(static s => s.Task = null));
+    public void SpecPresent_Rejected() => SpecRules.SpecPresent.Rejects(static () => Specs.Check(static s => s.Task = null));
 
     [Fact]
-    public void SpecSize_Accepted() =>
-        Specs.Check(static s => s.Annotations.Labels["big"] = new string('x', 255 * 1024));
+    public void SpecSize_Accepted() => Specs.Check(static s => s.Annotations.Labels["big"] = new string('x', 255 * 1024));
 
     [Fact]
     public void SpecSize_Rejected()
@@ -29,16 +26,13 @@ public sealed class ServiceSpecRuleTests
     }
 
     [Fact]
-    public void NamePresent_Accepted() =>
-        Specs.Check(static s => s.Annotations.Name = "web");
+    public void NamePresent_Accepted() => Specs.Check(static s => s.Annotations.Name = "web");
 
     [Fact]
-    public void NamePresent_Rejected() => SpecRules.NamePresent.Rejects(
-        static () => Specs.Check(static s => s.Annotations = null));
+    public void NamePresent_Rejected() => SpecRules.NamePresent.Rejects(static () => Specs.Check(static s => s.Annotations = null));
 
     [Fact]
-    public void NameForm_Accepted() =>
-        Specs.Check(static s => s.Annotations.Name = "a_b-9");
+    public void NameForm_Accepted() => Specs.Check(static s => s.Annotations.Name = "a_b-9");
 
     [Theory]
     [InlineData("bad_name!")]
@@ -46,70 +40,67 @@ public sealed class ServiceSpecRuleTests
     [InlineData("a-")]
     [InlineData("a.b")]
     [InlineData("ä")]
-    public void NameForm_Rejected(string value) => SpecRules.NameForm.Rejects(
-        () => Specs.Check(s => s.Annotations.Name = value));
+    public void NameForm_Rejected(string value) => SpecRules.NameForm.Rejects(() => Specs.Check(s => s.Annotations.Name = value));
 
     [Fact]
-    public void NameLength_Accepted() =>
-        Specs.Check(static s => s.Annotations.Name = new string('a', 63));
+    public void NameLength_Accepted() => Specs.Check(static s => s.Annotations.Name = new string('a', 63));
 
     [Fact]
-    public void NameLength_Rejected() => SpecRules.NameLength.Rejects(
-        static () => Specs.Check(static s => s.Annotations.Name = new string('a', 64)));
+    public void NameLength_Rejected() =>
+        SpecRules.NameLength.Rejects(static () => Specs.Check(static s => s.Annotations.Name = new string('a', 64)));
 
     [Fact]
-    public void PlacementLabel_Accepted() => Specs.Check(static s =>
-    {
-        s.Annotations.Labels["swarm.ext.v1.placement-strategy"] = "binpack";
-        s.Annotations.Labels["swarm.ext.v1.placement-priority"] = "-1000";
-    });
+    public void PlacementLabel_Accepted() =>
+        Specs.Check(static s =>
+        {
+            s.Annotations.Labels["swarm.ext.v1.placement-strategy"] = "binpack";
+            s.Annotations.Labels["swarm.ext.v1.placement-priority"] = "-1000";
+        });
 
     [Theory]
     [InlineData("swarm.ext.v1.placement-strategy", "random")]
     [InlineData("swarm.ext.v1.placement-priority", "high")]
     [InlineData("swarm.ext.v1.placement-priority", "1001")]
-    public void PlacementLabel_Rejected(string label, string value) => SpecRules.PlacementLabel.Rejects(
-        () => Specs.Check(s => s.Annotations.Labels[label] = value));
+    public void PlacementLabel_Rejected(string label, string value) =>
+        SpecRules.PlacementLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels[label] = value));
 
     [Fact]
-    public void StopDelayLabel_Accepted() =>
-        Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.stop-delay"] = "0.5");
+    public void StopDelayLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.stop-delay"] = "0.5");
 
     [Theory]
     [InlineData("2s")]
     [InlineData("-1")]
     [InlineData("301")]
-    public void StopDelayLabel_Rejected(string value) => SpecRules.StopDelayLabel.Rejects(
-        () => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.stop-delay"] = value));
+    public void StopDelayLabel_Rejected(string value) =>
+        SpecRules.StopDelayLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.stop-delay"] = value));
 
     [Fact]
-    public void RestartMaxDelayLabel_Accepted() =>
-        Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.restart-max-delay"] = "300");
+    public void RestartMaxDelayLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.restart-max-delay"] = "300");
 
     [Theory]
     [InlineData("5m")]
     [InlineData("0")]
     [InlineData("4")]
-    public void RestartMaxDelayLabel_Rejected(string value) => SpecRules.RestartMaxDelayLabel.Rejects(
-        () => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.restart-max-delay"] = value));
+    public void RestartMaxDelayLabel_Rejected(string value) =>
+        SpecRules.RestartMaxDelayLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.restart-max-delay"] = value));
 
     [Fact]
-    public void StartOrderLabel_Accepted() =>
-        Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.start-after"] = "database,cache");
+    public void StartOrderLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.start-after"] = "database,cache");
 
     [Theory]
     [InlineData("")]
     [InlineData("data base")]
-    public void StartOrderLabel_Rejected(string value) => SpecRules.StartOrderLabel.Rejects(
-        () => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.start-after"] = value));
+    public void StartOrderLabel_Rejected(string value) =>
+        SpecRules.StartOrderLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels["swarm.ext.v1.start-after"] = value));
 
     [Fact]
-    public void JobLabel_Accepted() => Specs.Check(static s =>
-    {
-        s.GlobalJob = new GlobalJob();
-        s.Annotations.Labels["swarm.ext.v1.cron"] = "30 3 * * *";
-        s.Annotations.Labels["swarm.ext.v1.job-history"] = "3";
-    });
+    public void JobLabel_Accepted() =>
+        Specs.Check(static s =>
+        {
+            s.GlobalJob = new GlobalJob();
+            s.Annotations.Labels["swarm.ext.v1.cron"] = "30 3 * * *";
+            s.Annotations.Labels["swarm.ext.v1.job-history"] = "3";
+        });
 
     [Theory]
     [InlineData("swarm.ext.v1.cron", "daily", true)]
@@ -117,23 +108,24 @@ public sealed class ServiceSpecRuleTests
     [InlineData("swarm.ext.v1.cron-overlap", "skip", true)]
     [InlineData("swarm.ext.v1.job-history", "0", true)]
     [InlineData("swarm.ext.v1.job-history", "3", false)]
-    public void JobLabel_Rejected(string label, string value, bool isJob) => SpecRules.JobLabel.Rejects(() => Specs.Check(s =>
-    {
-        if (isJob)
-        {
-            s.GlobalJob = new GlobalJob();
-        }
+    public void JobLabel_Rejected(string label, string value, bool isJob) =>
+        SpecRules.JobLabel.Rejects(() =>
+            Specs.Check(s =>
+            {
+                if (isJob)
+                {
+                    s.GlobalJob = new GlobalJob();
+                }
 
-        s.Annotations.Labels[label] = value;
-    }));
+                s.Annotations.Labels[label] = value;
+            })
+        );
 
     [Fact]
-    public void ServiceMode_Accepted() =>
-        Specs.Check(static s => s.Global = new GlobalService());
+    public void ServiceMode_Accepted() => Specs.Check(static s => s.Global = new GlobalService());
 
     [Fact]
-    public void ServiceMode_Rejected() => SpecRules.ServiceMode.Rejects(
-        static () => Specs.Check(static s => s.ClearMode()));
+    public void ServiceMode_Rejected() => SpecRules.ServiceMode.Rejects(static () => Specs.Check(static s => s.ClearMode()));
 
     [Fact]
     public void ReplicaCount_Accepted() => Specs.Check(static s => s.Replicated.Replicas = 1_000_000);
@@ -142,30 +134,33 @@ public sealed class ServiceSpecRuleTests
     [InlineData(1_000_001UL, false)]
     [InlineData(1_000_001UL, true)]
     [InlineData(ulong.MaxValue, false)]
-    public void ReplicaCount_Rejected(ulong count, bool isJob) => SpecRules.ReplicaCount.Rejects(() => Specs.Check(s =>
-    {
-        s.Replicated.Replicas = count;
-        if (isJob)
-        {
-            s.ReplicatedJob = new ReplicatedJob { TotalCompletions = count };
-        }
-    }));
+    public void ReplicaCount_Rejected(ulong count, bool isJob) =>
+        SpecRules.ReplicaCount.Rejects(() =>
+            Specs.Check(s =>
+            {
+                s.Replicated.Replicas = count;
+                if (isJob)
+                {
+                    s.ReplicatedJob = new ReplicatedJob { TotalCompletions = count };
+                }
+            })
+        );
 
     [Fact]
-    public void UpdateDelay_Accepted() =>
-        Specs.Check(static s => s.Update = new UpdateConfig { Delay = Specs.Seconds(0) });
+    public void UpdateDelay_Accepted() => Specs.Check(static s => s.Update = new UpdateConfig { Delay = Specs.Seconds(0) });
 
     [Fact]
-    public void UpdateDelay_Rejected() => SpecRules.UpdateDelay.Rejects(
-        static () => Specs.Check(static s => s.Update = new UpdateConfig { Delay = Specs.Seconds(-1) }));
+    public void UpdateDelay_Rejected() =>
+        SpecRules.UpdateDelay.Rejects(static () => Specs.Check(static s => s.Update = new UpdateConfig { Delay = Specs.Seconds(-1) }));
 
     [Fact]
-    public void UpdateMonitor_Accepted() =>
-        Specs.Check(static s => s.Rollback = new UpdateConfig { Monitor = Specs.Seconds(5) });
+    public void UpdateMonitor_Accepted() => Specs.Check(static s => s.Rollback = new UpdateConfig { Monitor = Specs.Seconds(5) });
 
     [Fact]
-    public void UpdateMonitor_Rejected() => SpecRules.UpdateMonitor.Rejects(
-        static () => Specs.Check(static s => s.Rollback = new UpdateConfig { Monitor = Specs.Seconds(-1) }));
+    public void UpdateMonitor_Rejected() =>
+        SpecRules.UpdateMonitor.Rejects(static () =>
+            Specs.Check(static s => s.Rollback = new UpdateConfig { Monitor = Specs.Seconds(-1) })
+        );
 
     [Fact]
     public void UpdateRatio_Accepted() =>
@@ -179,73 +174,102 @@ public sealed class ServiceSpecRuleTests
     [InlineData(1.01f)]
     [InlineData(-0.1f)]
     [InlineData(float.NaN)]
-    public void UpdateRatio_Rejected(float value) => SpecRules.UpdateRatio.Rejects(
-        () => Specs.Check(s => s.Update = new UpdateConfig { MaxFailureRatio = value }));
+    public void UpdateRatio_Rejected(float value) =>
+        SpecRules.UpdateRatio.Rejects(() => Specs.Check(s => s.Update = new UpdateConfig { MaxFailureRatio = value }));
 
     [Fact]
-    public void JobUpdate_Accepted() =>
-        Specs.Check(static s => s.GlobalJob = new GlobalJob());
+    public void JobUpdate_Accepted() => Specs.Check(static s => s.GlobalJob = new GlobalJob());
 
     [Fact]
-    public void JobUpdate_Rejected() => SpecRules.JobUpdate.Rejects(
-        static () => Specs.Check(static s => (s.ReplicatedJob, s.Update) = (new ReplicatedJob(), new UpdateConfig())));
+    public void JobUpdate_Rejected() =>
+        SpecRules.JobUpdate.Rejects(static () =>
+            Specs.Check(static s => (s.ReplicatedJob, s.Update) = (new ReplicatedJob(), new UpdateConfig()))
+        );
 
     [Fact]
     public void DurationForm_Accepted() =>
-        Specs.Check(static s => s.Task.Restart = new RestartPolicy { Delay = new Duration { Seconds = 1, Nanos = 500_000_000 } });
+        Specs.Check(static s =>
+            s.Task.Restart = new RestartPolicy
+            {
+                Delay = new Duration { Seconds = 1, Nanos = 500_000_000 },
+            }
+        );
 
     [Theory]
     [InlineData(0, 1_000_000_000)]
     [InlineData(1, -1)]
     [InlineData(315_576_000_001, 0)]
-    public void DurationForm_Rejected(long seconds, int nanos) => SpecRules.DurationForm.Rejects(
-        () => Specs.Check(s => s.Task.Restart = new RestartPolicy { Delay = new Duration { Seconds = seconds, Nanos = nanos } }));
+    public void DurationForm_Rejected(long seconds, int nanos) =>
+        SpecRules.DurationForm.Rejects(() =>
+            Specs.Check(s =>
+                s.Task.Restart = new RestartPolicy
+                {
+                    Delay = new Duration { Seconds = seconds, Nanos = nanos },
+                }
+            )
+        );
 
     [Fact]
     public void EnumValue_Accepted() =>
         Specs.Check(static s => s.Update = new UpdateConfig { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
 
     [Fact]
-    public void EnumValue_Rejected() => SpecRules.EnumValue.Rejects(
-        static () => Specs.Check(static s => s.Update = new UpdateConfig { Order = (UpdateConfig.Types.UpdateOrder)7 }));
+    public void EnumValue_Rejected() =>
+        SpecRules.EnumValue.Rejects(static () =>
+            Specs.Check(static s => s.Update = new UpdateConfig { Order = (UpdateConfig.Types.UpdateOrder)7 })
+        );
 
     [Fact]
-    public void PortRange_Accepted() =>
-        Specs.Check(static s => s.Endpoint = Port(1, 65535));
+    public void PortRange_Accepted() => Specs.Check(static s => s.Endpoint = Port(1, 65535));
 
     [Theory]
     [InlineData(0, 80)]
     [InlineData(65536, 80)]
     [InlineData(80, 65536)]
-    public void PortRange_Rejected(uint target, uint published) => SpecRules.PortRange.Rejects(
-        () => Specs.Check(s => s.Endpoint = Port(target, published)));
+    public void PortRange_Rejected(uint target, uint published) =>
+        SpecRules.PortRange.Rejects(() => Specs.Check(s => s.Endpoint = Port(target, published)));
 
     [Fact]
     public void PortDuplicate_Accepted() =>
         Specs.Check(static s => s.Endpoint = new EndpointSpec { Ports = { Tcp(80, 8080), Udp(80, 8080) } });
 
     [Fact]
-    public void PortDuplicate_Rejected() => SpecRules.PortDuplicate.Rejects(
-        static () => Specs.Check(static s => s.Endpoint = new EndpointSpec { Ports = { Tcp(80, 8080), Tcp(81, 8080) } }));
+    public void PortDuplicate_Rejected() =>
+        SpecRules.PortDuplicate.Rejects(static () =>
+            Specs.Check(static s => s.Endpoint = new EndpointSpec { Ports = { Tcp(80, 8080), Tcp(81, 8080) } })
+        );
 
     [Fact]
-    public void PortIngressVip_Accepted() =>
-        Specs.Check(static s => s.Endpoint = Dnsrr(PortConfig.Types.PublishMode.Host));
+    public void PortIngressVip_Accepted() => Specs.Check(static s => s.Endpoint = Dnsrr(PortConfig.Types.PublishMode.Host));
 
     [Fact]
-    public void PortIngressVip_Rejected() => SpecRules.PortIngressVip.Rejects(
-        static () => Specs.Check(static s => s.Endpoint = Dnsrr(PortConfig.Types.PublishMode.Ingress)));
+    public void PortIngressVip_Rejected() =>
+        SpecRules.PortIngressVip.Rejects(static () => Specs.Check(static s => s.Endpoint = Dnsrr(PortConfig.Types.PublishMode.Ingress)));
 
     private static PortConfig Tcp(uint target, uint published) => new() { TargetPort = target, PublishedPort = published };
 
     private static PortConfig Udp(uint target, uint published) =>
-        new() { TargetPort = target, PublishedPort = published, Protocol = PortConfig.Types.Protocol.Udp };
+        new()
+        {
+            TargetPort = target,
+            PublishedPort = published,
+            Protocol = PortConfig.Types.Protocol.Udp,
+        };
 
     private static EndpointSpec Port(uint target, uint published) => new() { Ports = { Tcp(target, published) } };
 
-    private static EndpointSpec Dnsrr(PortConfig.Types.PublishMode mode) => new()
-    {
-        Mode = EndpointSpec.Types.ResolutionMode.Dnsrr,
-        Ports = { new PortConfig { TargetPort = 80, PublishedPort = 80, PublishMode = mode } },
-    };
+    private static EndpointSpec Dnsrr(PortConfig.Types.PublishMode mode) =>
+        new()
+        {
+            Mode = EndpointSpec.Types.ResolutionMode.Dnsrr,
+            Ports =
+            {
+                new PortConfig
+                {
+                    TargetPort = 80,
+                    PublishedPort = 80,
+                    PublishMode = mode,
+                },
+            },
+        };
 }

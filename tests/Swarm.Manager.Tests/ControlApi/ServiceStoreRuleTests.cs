@@ -42,7 +42,8 @@ public sealed class ServiceStoreRuleTests
     public Task ServiceModeFixed_Accepted() => UpdatesAsync(static s => s.Replicated.Replicas = 9);
 
     [Fact]
-    public Task ServiceModeFixed_Rejected() => RejectsUpdateAsync(ControlRules.ServiceModeFixed, static s => s.Global = new GlobalService());
+    public Task ServiceModeFixed_Rejected() =>
+        RejectsUpdateAsync(ControlRules.ServiceModeFixed, static s => s.Global = new GlobalService());
 
     [Fact]
     public async Task ServiceNetworksMoved_Accepted()
@@ -62,8 +63,9 @@ public sealed class ServiceStoreRuleTests
         Service service = await harness.CreateServiceAsync(Specs.Service());
 
 #pragma warning disable CS0612 // The rule is about the old field.
-        await ControlRules.ServiceNetworksMoved.RejectsAsync(() => harness.UpdateServiceAsync(
-            service, static s => s.Networks.Add(new NetworkAttachmentConfig { Target = "net" })));
+        await ControlRules.ServiceNetworksMoved.RejectsAsync(() =>
+            harness.UpdateServiceAsync(service, static s => s.Networks.Add(new NetworkAttachmentConfig { Target = "net" }))
+        );
 #pragma warning restore CS0612
     }
 
@@ -160,8 +162,9 @@ public sealed class ServiceStoreRuleTests
         await PutNetworkAsync(harness, "ingress", ingress: true);
         await PutClusterAsync(harness, dataPathPort);
 
-        await ControlRules.PortDataPath.RejectsAsync(
-            () => harness.CreateServiceAsync(WithPort("a", mode, port, PortConfig.Types.Protocol.Udp)));
+        await ControlRules.PortDataPath.RejectsAsync(() =>
+            harness.CreateServiceAsync(WithPort("a", mode, port, PortConfig.Types.Protocol.Udp))
+        );
     }
 
     [Fact]
@@ -178,8 +181,9 @@ public sealed class ServiceStoreRuleTests
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
 
-        await ControlRules.PortIngressNetwork.RejectsAsync(
-            () => harness.CreateServiceAsync(WithPort("a", PortConfig.Types.PublishMode.Ingress)));
+        await ControlRules.PortIngressNetwork.RejectsAsync(() =>
+            harness.CreateServiceAsync(WithPort("a", PortConfig.Types.PublishMode.Ingress))
+        );
     }
 
     [Fact]
@@ -299,35 +303,60 @@ public sealed class ServiceStoreRuleTests
         Assert.Equal(service.Spec, harness.State.Get<Service>(service.Id)!.Spec);
     }
 
-    private static Task<UpdateServiceResponse> RollBackAsync(ControlHarness harness, Service service) => harness.Control.UpdateService(
-        new UpdateServiceRequest
-        {
-            ServiceId = service.Id,
-            ServiceVersion = service.Meta.Version,
-            Rollback = UpdateServiceRequest.Types.Rollback.Previous,
-        },
-        harness.Context);
+    private static Task<UpdateServiceResponse> RollBackAsync(ControlHarness harness, Service service) =>
+        harness.Control.UpdateService(
+            new UpdateServiceRequest
+            {
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version,
+                Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+            },
+            harness.Context
+        );
 
-    private static Task<Network> PutNetworkAsync(ControlHarness harness, string name, bool ingress = false) => harness.PutAsync(
-        new Network { Id = name, Spec = new NetworkSpec { Annotations = new Annotations { Name = name }, Ingress = ingress } });
+    private static Task<Network> PutNetworkAsync(ControlHarness harness, string name, bool ingress = false) =>
+        harness.PutAsync(
+            new Network
+            {
+                Id = name,
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = name },
+                    Ingress = ingress,
+                },
+            }
+        );
 
-    private static Task<Cluster> PutClusterAsync(ControlHarness harness, uint dataPathPort) => harness.PutAsync(new Cluster
-    {
-        Id = "cluster",
-        Spec = new ClusterSpec { Annotations = new Annotations { Name = SwarmDefaults.ClusterName } },
-        VXLANUDPPort = dataPathPort,
-    });
+    private static Task<Cluster> PutClusterAsync(ControlHarness harness, uint dataPathPort) =>
+        harness.PutAsync(
+            new Cluster
+            {
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = new Annotations { Name = SwarmDefaults.ClusterName } },
+                VXLANUDPPort = dataPathPort,
+            }
+        );
 
     private static ServiceSpec WithPort(
         string name,
         PortConfig.Types.PublishMode mode,
         uint published = 8080,
-        PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp)
+        PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp
+    )
     {
         ServiceSpec spec = Specs.Service(name);
         spec.Endpoint = new EndpointSpec
         {
-            Ports = { new PortConfig { TargetPort = 80, PublishedPort = published, PublishMode = mode, Protocol = protocol } },
+            Ports =
+            {
+                new PortConfig
+                {
+                    TargetPort = 80,
+                    PublishedPort = published,
+                    PublishMode = mode,
+                    Protocol = protocol,
+                },
+            },
         };
         return spec;
     }
@@ -342,7 +371,14 @@ public sealed class ServiceStoreRuleTests
     private static ServiceSpec WithSecret(string id)
     {
         ServiceSpec spec = Specs.Service("with-secret");
-        spec.Task.Container.Secrets.Add(new SecretReference { SecretId = id, SecretName = "pw", File = new FileTarget { Name = "pw" } });
+        spec.Task.Container.Secrets.Add(
+            new SecretReference
+            {
+                SecretId = id,
+                SecretName = "pw",
+                File = new FileTarget { Name = "pw" },
+            }
+        );
         return spec;
     }
 

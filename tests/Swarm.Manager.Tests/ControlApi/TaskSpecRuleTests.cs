@@ -13,36 +13,35 @@ public sealed class TaskSpecRuleTests
         Specs.Check(static s => s.Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } });
 
     [Fact]
-    public void RuntimePresent_Rejected() => SpecRules.RuntimePresent.Rejects(
-        static () => Specs.Check(static s => s.Task = new TaskSpec()));
+    public void RuntimePresent_Rejected() =>
+        SpecRules.RuntimePresent.Rejects(static () => Specs.Check(static s => s.Task = new TaskSpec()));
 
     [Fact]
-    public void RuntimeKnown_Accepted() =>
-        Specs.CheckProcess(static _ => { });
+    public void RuntimeKnown_Accepted() => Specs.CheckProcess(static _ => { });
 
     [Fact]
-    public void RuntimeKnown_Rejected() => SpecRules.RuntimeKnown.Rejects(
-        static () => Specs.Check(static s => s.Task = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } }));
+    public void RuntimeKnown_Rejected() =>
+        SpecRules.RuntimeKnown.Rejects(static () =>
+            Specs.Check(static s => s.Task = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } })
+        );
 
     [Fact]
-    public void CpuFloor_Accepted() =>
-        Specs.Check(static s => s.Task.Resources = Reserve(nanoCpus: 1_000_000));
+    public void CpuFloor_Accepted() => Specs.Check(static s => s.Task.Resources = Reserve(nanoCpus: 1_000_000));
 
     [Theory]
     [InlineData(999_999)]
     [InlineData(-1)]
-    public void CpuFloor_Rejected(long value) => SpecRules.CpuFloor.Rejects(
-        () => Specs.Check(s => s.Task.Resources = Reserve(nanoCpus: value)));
+    public void CpuFloor_Rejected(long value) =>
+        SpecRules.CpuFloor.Rejects(() => Specs.Check(s => s.Task.Resources = Reserve(nanoCpus: value)));
 
     [Fact]
-    public void MemoryFloor_Accepted() =>
-        Specs.Check(static s => s.Task.Resources = Reserve(memory: 4 << 20));
+    public void MemoryFloor_Accepted() => Specs.Check(static s => s.Task.Resources = Reserve(memory: 4 << 20));
 
     [Theory]
     [InlineData((4 << 20) - 1)]
     [InlineData(-1)]
-    public void MemoryFloor_Rejected(long value) => SpecRules.MemoryFloor.Rejects(
-        () => Specs.Check(s => s.Task.Resources = Reserve(memory: value)));
+    public void MemoryFloor_Rejected(long value) =>
+        SpecRules.MemoryFloor.Rejects(() => Specs.Check(s => s.Task.Resources = Reserve(memory: value)));
 
     [Fact]
     public void GenericResource_Accepted() =>
@@ -75,20 +74,22 @@ public sealed class TaskSpecRuleTests
     }
 
     [Fact]
-    public void RestartDelay_Accepted() =>
-        Specs.Check(static s => s.Task.Restart = new RestartPolicy { Delay = Specs.Seconds(0) });
+    public void RestartDelay_Accepted() => Specs.Check(static s => s.Task.Restart = new RestartPolicy { Delay = Specs.Seconds(0) });
 
     [Fact]
-    public void RestartDelay_Rejected() => SpecRules.RestartDelay.Rejects(
-        static () => Specs.Check(static s => s.Task.Restart = new RestartPolicy { Delay = Specs.Seconds(-1) }));
+    public void RestartDelay_Rejected() =>
+        SpecRules.RestartDelay.Rejects(static () =>
+            Specs.Check(static s => s.Task.Restart = new RestartPolicy { Delay = Specs.Seconds(-1) })
+        );
 
     [Fact]
-    public void RestartWindow_Accepted() =>
-        Specs.Check(static s => s.Task.Restart = new RestartPolicy { Window = Specs.Seconds(3600) });
+    public void RestartWindow_Accepted() => Specs.Check(static s => s.Task.Restart = new RestartPolicy { Window = Specs.Seconds(3600) });
 
     [Fact]
-    public void RestartWindow_Rejected() => SpecRules.RestartWindow.Rejects(
-        static () => Specs.Check(static s => s.Task.Restart = new RestartPolicy { Window = Specs.Seconds(-1) }));
+    public void RestartWindow_Rejected() =>
+        SpecRules.RestartWindow.Rejects(static () =>
+            Specs.Check(static s => s.Task.Restart = new RestartPolicy { Window = Specs.Seconds(-1) })
+        );
 
     [Fact]
     public void Constraint_Accepted() =>
@@ -98,16 +99,23 @@ public sealed class TaskSpecRuleTests
     [InlineData("node.role=worker")]
     [InlineData("node.role>worker")]
     [InlineData("==x")]
-    public void Constraint_Rejected(string value) => SpecRules.Constraint.Rejects(
-        () => Specs.Check(s => s.Task.Placement = new Placement { Constraints = { value } }));
+    public void Constraint_Rejected(string value) =>
+        SpecRules.Constraint.Rejects(() => Specs.Check(s => s.Task.Placement = new Placement { Constraints = { value } }));
 
     [Fact]
-    public void DriverName_Accepted() =>
-        Specs.Check(static s => s.Task.LogDriver = new Driver { Options = { ["max-size"] = "1m" } });
+    public void DriverName_Accepted() => Specs.Check(static s => s.Task.LogDriver = new Driver { Options = { ["max-size"] = "1m" } });
 
     [Fact]
-    public void DriverName_Rejected() => SpecRules.DriverName.Rejects(
-        static () => SpecValidator.Validate(new NetworkSpec { Annotations = new() { Name = "back" }, DriverConfig = new Driver() }));
+    public void DriverName_Rejected() =>
+        SpecRules.DriverName.Rejects(static () =>
+            SpecValidator.Validate(
+                new NetworkSpec
+                {
+                    Annotations = new() { Name = "back" },
+                    DriverConfig = new Driver(),
+                }
+            )
+        );
 
     [Fact]
     public void ResourceReference_Accepted() =>
@@ -116,45 +124,58 @@ public sealed class TaskSpecRuleTests
     [Fact]
     public void ResourceReference_Rejected()
     {
-        SpecRules.ResourceReference.Rejects(
-            static () => Specs.Check(static s => s.Task.ResourceReferences.Add(Reference("", ResourceType.Secret))));
-        SpecRules.ResourceReference.Rejects(
-            static () => Specs.Check(static s => s.Task.ResourceReferences.Add(Reference("id", ResourceType.Task))));
+        SpecRules.ResourceReference.Rejects(static () =>
+            Specs.Check(static s => s.Task.ResourceReferences.Add(Reference("", ResourceType.Secret)))
+        );
+        SpecRules.ResourceReference.Rejects(static () =>
+            Specs.Check(static s => s.Task.ResourceReferences.Add(Reference("id", ResourceType.Task)))
+        );
     }
 
     [Fact]
-    public void GenericKind_Accepted() =>
-        Specs.Check(static s => s.Task = Kind("vms"));
+    public void GenericKind_Accepted() => Specs.Check(static s => s.Task = Kind("vms"));
 
     [Theory]
     [InlineData("vm")]
     [InlineData("container")]
     [InlineData("Attachment")]
-    public void GenericKind_Rejected(string value) => SpecRules.GenericKind.Rejects(
-        () => Specs.Check(s => s.Task = Kind(value)));
+    public void GenericKind_Rejected(string value) => SpecRules.GenericKind.Rejects(() => Specs.Check(s => s.Task = Kind(value)));
 
     [Fact]
-    public void GenericPayload_Accepted() =>
-        Specs.Check(static s => s.Task = Kind("vms"));
+    public void GenericPayload_Accepted() => Specs.Check(static s => s.Task = Kind("vms"));
 
     [Fact]
-    public void GenericPayload_Rejected() => SpecRules.GenericPayload.Rejects(
-        static () => Specs.Check(static s => s.Task = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "vms" } }));
+    public void GenericPayload_Rejected() =>
+        SpecRules.GenericPayload.Rejects(static () =>
+            Specs.Check(static s => s.Task = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "vms" } })
+        );
 
     private static ResourceRequirements Reserve(long nanoCpus = 0, long memory = 0) =>
-        new() { Reservations = new Resources { NanoCpus = nanoCpus, MemoryBytes = memory } };
+        new()
+        {
+            Reservations = new Resources { NanoCpus = nanoCpus, MemoryBytes = memory },
+        };
 
     private static ResourceRequirements Generic(params GenericResource[] resources) =>
         new() { Reservations = new Resources { Generic = { resources } } };
 
     private static GenericResource Count(string kind, long count) =>
-        new() { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        new()
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
+        };
 
     private static GenericResource Named(string kind, string value) =>
-        new() { NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = value } };
+        new()
+        {
+            NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = value },
+        };
 
     private static ResourceReference Reference(string id, ResourceType type) => new() { ResourceId = id, ResourceType = type };
 
     private static TaskSpec Kind(string kind) =>
-        new() { Generic = new GenericRuntimeSpec { Kind = kind, Payload = Any.Pack(new Annotations()) } };
+        new()
+        {
+            Generic = new GenericRuntimeSpec { Kind = kind, Payload = Any.Pack(new Annotations()) },
+        };
 }

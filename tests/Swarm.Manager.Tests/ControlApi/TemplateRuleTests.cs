@@ -18,14 +18,31 @@ public sealed class TemplateRuleTests
         ["the host name"] = static text => Specs.CheckContainer(c => c.Hostname = text),
         ["the source of mount /t"] = static text => Specs.CheckContainer(c => c.Mounts.Add(new Mount { Source = text, Target = "/t" })),
         ["the target of mount"] = static text => Specs.CheckContainer(c => c.Mounts.Add(new Mount { Source = "/s", Target = text })),
-        ["volume label of mount /t: a"] = static text => Specs.CheckContainer(c => c.Mounts.Add(new Mount
-        {
-            Type = Mount.Types.Type.Volume, Target = "/t", VolumeOptions = new() { Labels = { ["a"] = text } },
-        })),
-        ["volume option of mount /t: a"] = static text => Specs.CheckContainer(c => c.Mounts.Add(new Mount
-        {
-            Type = Mount.Types.Type.Volume, Target = "/t", VolumeOptions = new() { DriverConfig = new() { Name = "local", Options = { ["a"] = text } } },
-        })),
+        ["volume label of mount /t: a"] = static text =>
+            Specs.CheckContainer(c =>
+                c.Mounts.Add(
+                    new Mount
+                    {
+                        Type = Mount.Types.Type.Volume,
+                        Target = "/t",
+                        VolumeOptions = new() { Labels = { ["a"] = text } },
+                    }
+                )
+            ),
+        ["volume option of mount /t: a"] = static text =>
+            Specs.CheckContainer(c =>
+                c.Mounts.Add(
+                    new Mount
+                    {
+                        Type = Mount.Types.Type.Volume,
+                        Target = "/t",
+                        VolumeOptions = new()
+                        {
+                            DriverConfig = new() { Name = "local", Options = { ["a"] = text } },
+                        },
+                    }
+                )
+            ),
         ["environment variable Y"] = static text => Specs.CheckProcess(p => p.Env.Add("Y=" + text)),
         ["the working directory"] = static text => Specs.CheckProcess(p => p.Dir = "/" + text),
         ["the secret"] = static text => SpecValidator.Validate(Specs.Secret("s", text).WithTemplating(_templating)),
@@ -67,8 +84,9 @@ public sealed class TemplateRuleTests
     public async Task VariableWithConfig_NeedsTheConfigInItsService()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
-        Config config = (await harness.Control.CreateConfig(
-            new CreateConfigRequest { Spec = Specs.Config("greeting", "hello") }, harness.Context)).Config;
+        Config config = (
+            await harness.Control.CreateConfig(new CreateConfigRequest { Spec = Specs.Config("greeting", "hello") }, harness.Context)
+        ).Config;
         ServiceSpec spec = Specs.Process();
         var process = spec.Task.Generic.Payload.Unpack<ProcessSpec>();
         process.Env.Add("X={{config `greeting`}}");
@@ -86,14 +104,20 @@ public sealed class TemplateRuleTests
     public async Task TemplateOfAConfig_IsCheckedWithEachServiceThatUsesIt()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
-        Config config = (await harness.Control.CreateConfig(
-            new CreateConfigRequest { Spec = Specs.Config("c", "a\n b {{.Service.Labels.tier}}").WithTemplating(_templating) }, harness.Context)).Config;
+        Config config = (
+            await harness.Control.CreateConfig(
+                new CreateConfigRequest { Spec = Specs.Config("c", "a\n b {{.Service.Labels.tier}}").WithTemplating(_templating) },
+                harness.Context
+            )
+        ).Config;
         ServiceSpec spec = Specs.Process();
         spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = config.Id, ResourceType = ResourceType.Config });
 
         SwarmException error = await SpecRules.Template.RejectsAsync(() => harness.CreateServiceAsync(spec));
         Assert.Equal(
-            "invalid template in config c: {{.Service.Labels.tier}} at line 2, character 4: the service has no label 'tier'", error.Message);
+            "invalid template in config c: {{.Service.Labels.tier}} at line 2, character 4: the service has no label 'tier'",
+            error.Message
+        );
 
         spec.Annotations.Labels["tier"] = "front";
         await harness.CreateServiceAsync(spec);

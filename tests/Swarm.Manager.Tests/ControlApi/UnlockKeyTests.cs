@@ -65,7 +65,10 @@ public sealed class UnlockKeyTests
         var cluster = new Cluster
         {
             Spec = new ClusterSpec { EncryptionConfig = new EncryptionConfig { AutoLockManagers = true } },
-            UnlockKeys = { new EncryptionKey { Subsystem = ClusterKeys.ManagerSubsystem, Key = ByteString.CopyFromUtf8("short") } },
+            UnlockKeys =
+            {
+                new EncryptionKey { Subsystem = ClusterKeys.ManagerSubsystem, Key = ByteString.CopyFromUtf8("short") },
+            },
         };
         Assert.Contains("32 bytes", Assert.Throws<Core.SwarmException>(() => ClusterKeys.Find(cluster)).Message, StringComparison.Ordinal);
     }

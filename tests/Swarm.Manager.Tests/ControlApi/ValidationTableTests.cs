@@ -17,7 +17,8 @@ public sealed partial class ValidationTableTests
 
     private static readonly SpecRule[] _rules =
     [
-        .. _classes.SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static))
+        .. _classes
+            .SelectMany(static c => c.GetFields(BindingFlags.Public | BindingFlags.Static))
             .Select(static f => (SpecRule)f.GetValue(null)!),
     ];
 
@@ -32,21 +33,21 @@ public sealed partial class ValidationTableTests
 
     [Fact]
     public void Table_EachRow_NamesAnAcceptedAndARejectedInputAndTheirTests() => Assert.All(Rows(), static row =>
-    {
-        Assert.NotEqual("", row.AcceptedInput);
-        Assert.NotEqual("", row.RejectedInput);
-        Assert.EndsWith("_Accepted", row.AcceptedTest, StringComparison.Ordinal);
-        Assert.EndsWith("_Rejected", row.RejectedTest, StringComparison.Ordinal);
-        TestOf(row.AcceptedTest);
-        TestOf(row.RejectedTest);
-    });
+        {
+            Assert.NotEqual("", row.AcceptedInput);
+            Assert.NotEqual("", row.RejectedInput);
+            Assert.EndsWith("_Accepted", row.AcceptedTest, StringComparison.Ordinal);
+            Assert.EndsWith("_Rejected", row.RejectedTest, StringComparison.Ordinal);
+            TestOf(row.AcceptedTest);
+            TestOf(row.RejectedTest);
+        });
 
     [Fact]
     public void Table_EachRejectedTest_IsAboutTheRuleOfItsRow() => Assert.All(Rows(), static row =>
-    {
-        IEnumerable<string> named = RulesNamedBy(TestOf(row.RejectedTest)).Select(static rule => rule.Id);
-        Assert.True(named.Contains(row.Rule), $"{row.RejectedTest} does not check the rule {row.Rule}");
-    });
+        {
+            IEnumerable<string> named = RulesNamedBy(TestOf(row.RejectedTest)).Select(static rule => rule.Id);
+            Assert.True(named.Contains(row.Rule), $"{row.RejectedTest} does not check the rule {row.Rule}");
+        });
 
     [Fact]
     public void Rules_Ids_AreUnique() => Assert.Equal(_rules.Length, _rules.Select(static r => r.Id).Distinct().Count());
@@ -54,9 +55,9 @@ public sealed partial class ValidationTableTests
     private static MethodInfo TestOf(string name)
     {
         string[] parts = name.Split('.');
-        MethodInfo? method = typeof(ValidationTableTests).Assembly
-            .GetType($"{typeof(ValidationTableTests).Namespace}.{parts[0]}")?
-            .GetMethod(parts[1], BindingFlags.Public | BindingFlags.Instance);
+        MethodInfo? method = typeof(ValidationTableTests)
+            .Assembly.GetType($"{typeof(ValidationTableTests).Namespace}.{parts[0]}")
+            ?.GetMethod(parts[1], BindingFlags.Public | BindingFlags.Instance);
         Assert.True(method?.GetCustomAttributes<FactAttribute>().Any() == true, $"there is no test {name}");
         return method!;
     }
@@ -83,8 +84,11 @@ public sealed partial class ValidationTableTests
     {
         try
         {
-            return typeof(ValidationTableTests).Module.ResolveField(token) is { IsStatic: true, DeclaringType: { } type } field
-                && _classes.Contains(type) ? field : null;
+            return
+                typeof(ValidationTableTests).Module.ResolveField(token) is { IsStatic: true, DeclaringType: { } type } field
+                && _classes.Contains(type)
+                ? field
+                : null;
         }
         catch (ArgumentException)
         {
@@ -101,7 +105,12 @@ public sealed partial class ValidationTableTests
                 .Select(static line => RowForm().Match(line))
                 .Where(static match => match.Success)
                 .Select(static match => new Row(
-                    match.Groups[1].Value, match.Groups[2].Value, match.Groups[3].Value, match.Groups[4].Value, match.Groups[5].Value)),
+                    match.Groups[1].Value,
+                    match.Groups[2].Value,
+                    match.Groups[3].Value,
+                    match.Groups[4].Value,
+                    match.Groups[5].Value
+                )),
         ];
     }
 

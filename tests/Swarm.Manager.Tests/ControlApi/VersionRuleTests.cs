@@ -20,22 +20,22 @@ public sealed class VersionRuleTests
     [InlineData("swarm.ext.v1.secret.password", "2")]
     [InlineData("swarm.ext.v1.config.", "latest")]
     [InlineData("swarm.ext.v1.config.a/b", "latest")]
-    public void LatestVersionLabel_Rejected(string label, string value) => SpecRules.LatestVersionLabel.Rejects(
-        () => Specs.Check(s => s.Annotations.Labels[label] = value));
+    public void LatestVersionLabel_Rejected(string label, string value) =>
+        SpecRules.LatestVersionLabel.Rejects(() => Specs.Check(s => s.Annotations.Labels[label] = value));
 
     [Fact]
     public void RebalanceLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.rebalance"] = "never");
 
     [Fact]
-    public void RebalanceLabel_Rejected() => SpecRules.RebalanceLabel.Rejects(
-        static () => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.rebalance"] = "off"));
+    public void RebalanceLabel_Rejected() =>
+        SpecRules.RebalanceLabel.Rejects(static () => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.rebalance"] = "off"));
 
     [Fact]
     public void ScalingLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "2..20");
 
     [Fact]
-    public void ScalingLabel_Rejected() => SpecRules.ScalingLabel.Rejects(
-        static () => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "20..2"));
+    public void ScalingLabel_Rejected() =>
+        SpecRules.ScalingLabel.Rejects(static () => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "20..2"));
 
     [Fact]
     public void DataVersion_Accepted()
@@ -73,8 +73,9 @@ public sealed class VersionRuleTests
         Secret secret = await CreateAsync(harness, SecretVersion("password", 2));
 
         await ControlRules.DataVersionFixed.RejectsAsync(() => UpdateAsync(harness, secret, static labels => labels.Clear()));
-        await ControlRules.DataVersionFixed.RejectsAsync(
-            () => UpdateAsync(harness, secret, static labels => labels[DataVersion.NumberLabel] = "3"));
+        await ControlRules.DataVersionFixed.RejectsAsync(() =>
+            UpdateAsync(harness, secret, static labels => labels[DataVersion.NumberLabel] = "3")
+        );
     }
 
     [Fact]
@@ -123,8 +124,11 @@ public sealed class VersionRuleTests
         Service first = await harness.CreateServiceAsync(Specs.Service());
         await ControlRules.ServiceRevision.RejectsAsync(() => RollBackAsync(harness, first, 2));
 
-        Service large = (await harness.UpdateServiceAsync(
-            first, static s => s.Task.Container.Env.Add("LARGE=" + new string('x', ServiceRevisions.MaxSpecBytes)))).Service;
+        Service large = (
+            await harness.UpdateServiceAsync(first, static s =>
+                s.Task.Container.Env.Add("LARGE=" + new string('x', ServiceRevisions.MaxSpecBytes))
+            )
+        ).Service;
         Service third = (await harness.UpdateServiceAsync(large, static s => s.Task.Container.Env.Clear())).Service;
         await ControlRules.ServiceRevision.RejectsAsync(() => RollBackAsync(harness, third, 2));
     }
@@ -137,10 +141,10 @@ public sealed class VersionRuleTests
         spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "old" };
         Service first = await harness.CreateServiceAsync(spec);
         Service second = (await harness.UpdateServiceAsync(first, static s =>
-        {
-            s.Task.Container.Image = "nginx:2";
-            s.Task.Container.PullOptions.RegistryAuth = "new";
-        })).Service;
+            {
+                s.Task.Container.Image = "nginx:2";
+                s.Task.Container.PullOptions.RegistryAuth = "new";
+            })).Service;
 
         Assert.All(RevisionHistory.Read(harness.State, second), static r => Assert.Null(r.Spec.Task.Container.PullOptions));
         Service back = await RollBackAsync(harness, second, 1);
@@ -158,12 +162,19 @@ public sealed class VersionRuleTests
     {
         ServiceSpec spec = Specs.Service();
         spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, name)] = LatestVersions.Value;
-        spec.Task.Container.Secrets.Add(new SecretReference
-        {
-            SecretId = secret.Id,
-            SecretName = secret.Spec.Annotations.Name,
-            File = new FileTarget { Name = "password", Uid = "0", Gid = "0" },
-        });
+        spec.Task.Container.Secrets.Add(
+            new SecretReference
+            {
+                SecretId = secret.Id,
+                SecretName = secret.Spec.Annotations.Name,
+                File = new FileTarget
+                {
+                    Name = "password",
+                    Uid = "0",
+                    Gid = "0",
+                },
+            }
+        );
         return spec;
     }
 
@@ -171,19 +182,33 @@ public sealed class VersionRuleTests
         (await harness.Control.CreateSecret(new CreateSecretRequest { Spec = spec }, harness.Context)).Secret;
 
     private static async Task<Secret> UpdateAsync(
-        ControlHarness harness, Secret secret, Action<Google.Protobuf.Collections.MapField<string, string>> change)
+        ControlHarness harness,
+        Secret secret,
+        Action<Google.Protobuf.Collections.MapField<string, string>> change
+    )
     {
         SecretSpec spec = secret.Spec.Clone();
         change(spec.Annotations.Labels);
-        return (await harness.Control.UpdateSecret(
-            new UpdateSecretRequest { SecretId = secret.Id, SecretVersion = secret.Meta.Version, Spec = spec }, harness.Context)).Secret;
+        return (
+            await harness.Control.UpdateSecret(
+                new UpdateSecretRequest
+                {
+                    SecretId = secret.Id,
+                    SecretVersion = secret.Meta.Version,
+                    Spec = spec,
+                },
+                harness.Context
+            )
+        ).Secret;
     }
 
     private static async Task<Service> RollBackAsync(ControlHarness harness, Service service, ulong revision)
     {
         var request = new RollBackToRevisionRequest
         {
-            ServiceId = service.Id, ServiceVersion = service.Meta.Version.Index, Revision = revision,
+            ServiceId = service.Id,
+            ServiceVersion = service.Meta.Version.Index,
+            Revision = revision,
         };
         return (await new RevisionService(harness.Writer, harness.Roster).RollBack(request, harness.Context)).Service;
     }

@@ -29,12 +29,12 @@ public sealed class VolumeRuleTests
         SpecRules.VolumeAccess.Rejects(static () => SpecValidator.Validate(Spec(static s => s.AccessMode = null)));
 
     [Fact]
-    public void VolumeAccessType_Accepted() => SpecValidator.Validate(
-        Spec(static s => s.AccessMode = new VolumeAccessMode { Block = new VolumeAccessMode.Types.BlockVolume() }));
+    public void VolumeAccessType_Accepted() =>
+        SpecValidator.Validate(Spec(static s => s.AccessMode = new VolumeAccessMode { Block = new VolumeAccessMode.Types.BlockVolume() }));
 
     [Fact]
-    public void VolumeAccessType_Rejected() => SpecRules.VolumeAccessType.Rejects(
-        static () => SpecValidator.Validate(Spec(static s => s.AccessMode = new VolumeAccessMode())));
+    public void VolumeAccessType_Rejected() =>
+        SpecRules.VolumeAccessType.Rejects(static () => SpecValidator.Validate(Spec(static s => s.AccessMode = new VolumeAccessMode())));
 
     [Fact]
     public void VolumeGroup_Accepted() => SpecValidator.Validate(Spec(static s => s.Group = "fast.1"));
@@ -53,10 +53,12 @@ public sealed class VolumeRuleTests
     [Fact]
     public void VolumeCapacity_Rejected()
     {
-        SpecRules.VolumeCapacity.Rejects(
-            static () => SpecValidator.Validate(Spec(static s => s.CapacityRange = new CapacityRange { RequiredBytes = -1 })));
-        SpecRules.VolumeCapacity.Rejects(
-            static () => SpecValidator.Validate(Spec(static s => s.CapacityRange = new CapacityRange { RequiredBytes = 10, LimitBytes = 5 })));
+        SpecRules.VolumeCapacity.Rejects(static () =>
+            SpecValidator.Validate(Spec(static s => s.CapacityRange = new CapacityRange { RequiredBytes = -1 }))
+        );
+        SpecRules.VolumeCapacity.Rejects(static () =>
+            SpecValidator.Validate(Spec(static s => s.CapacityRange = new CapacityRange { RequiredBytes = 10, LimitBytes = 5 }))
+        );
     }
 
     [Fact]
@@ -81,7 +83,9 @@ public sealed class VolumeRuleTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         Volume volume = await CreateAsync(harness, Spec());
 
-        var error = await ControlRules.VolumeFixed.RejectsAsync(() => UpdateAsync(harness, volume, static s => s.Driver.Options["a"] = "b"));
+        var error = await ControlRules.VolumeFixed.RejectsAsync(() =>
+            UpdateAsync(harness, volume, static s => s.Driver.Options["a"] = "b")
+        );
         Assert.Equal("Driver cannot be updated", error.Message);
         await ControlRules.VolumeFixed.RejectsAsync(() => UpdateAsync(harness, volume, static s => s.Annotations.Name = "other"));
         await ControlRules.VolumeFixed.RejectsAsync(() => UpdateAsync(harness, volume, static s => s.Group = "other"));
@@ -103,10 +107,14 @@ public sealed class VolumeRuleTests
     public async Task VolumeInUse_Rejected()
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
-        Volume volume = await harness.PutAsync(new Volume
-        {
-            Id = "v", Spec = Spec(), PublishStatus = { new VolumePublishStatus { NodeId = "n" } },
-        });
+        Volume volume = await harness.PutAsync(
+            new Volume
+            {
+                Id = "v",
+                Spec = Spec(),
+                PublishStatus = { new VolumePublishStatus { NodeId = "n" } },
+            }
+        );
         var request = new RemoveVolumeRequest { VolumeId = volume.Id };
 
         await ControlRules.VolumeInUse.RejectsAsync(() => harness.Control.RemoveVolume(request, harness.Context));
@@ -134,8 +142,9 @@ public sealed class VolumeRuleTests
         await CreateAsync(harness, Spec(s => s.Secrets.Add(new VolumeSecret { Key = "password", Secret = secret.Id })));
 
         // The volume needs the secret each time when it is attached.
-        var error = await ControlRules.DataInUse.RejectsAsync(
-            () => harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = secret.Id }, harness.Context));
+        var error = await ControlRules.DataInUse.RejectsAsync(() =>
+            harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = secret.Id }, harness.Context)
+        );
         Assert.Equal("secret 'password' is in use by the following volume: data", error.Message);
     }
 
@@ -146,8 +155,9 @@ public sealed class VolumeRuleTests
         SecretSpec vault = Specs.Secret("password", "").WithDriver(new Driver { Name = "vault" });
         Secret secret = (await harness.Control.CreateSecret(new CreateSecretRequest { Spec = vault }, harness.Context)).Secret;
 
-        await ControlRules.VolumeSecretDriver.RejectsAsync(
-            () => CreateAsync(harness, Spec(s => s.Secrets.Add(new VolumeSecret { Key = "password", Secret = secret.Id }))));
+        await ControlRules.VolumeSecretDriver.RejectsAsync(() =>
+            CreateAsync(harness, Spec(s => s.Secrets.Add(new VolumeSecret { Key = "password", Secret = secret.Id })))
+        );
     }
 
     private static VolumeSpec Spec(Action<VolumeSpec>? with = null)
@@ -169,7 +179,12 @@ public sealed class VolumeRuleTests
     {
         VolumeSpec spec = volume.Spec.Clone();
         change(spec);
-        var request = new UpdateVolumeRequest { VolumeId = volume.Id, VolumeVersion = volume.Meta.Version, Spec = spec };
+        var request = new UpdateVolumeRequest
+        {
+            VolumeId = volume.Id,
+            VolumeVersion = volume.Meta.Version,
+            Spec = spec,
+        };
         return (await harness.Control.UpdateVolume(request, harness.Context)).Volume;
     }
 }

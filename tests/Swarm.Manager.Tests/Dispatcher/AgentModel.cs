@@ -21,13 +21,15 @@ internal sealed class AgentModel
         if (message.Type == AssignmentsMessage.Types.Type.Complete)
         {
             Assert.Equal("", message.AppliesTo);
-            var kept = message.Changes.Where(change => change.Assignment.Task is not null)
-                .Select(change => change.Assignment.Task.Id).ToHashSet();
+            var kept = message
+                .Changes.Where(change => change.Assignment.Task is not null)
+                .Select(change => change.Assignment.Task.Id)
+                .ToHashSet();
 
             // The node stops the missing tasks.
-            Assert.All(
-                Tasks.Values.Where(task => TaskAssignments.IsSentTo(view.Get<ClusterTask>(task.Id), task.NodeId)),
-                task => Assert.Contains(task.Id, kept));
+            Assert.All(Tasks.Values.Where(task => TaskAssignments.IsSentTo(view.Get<ClusterTask>(task.Id), task.NodeId)), task =>
+                Assert.Contains(task.Id, kept)
+            );
             Tasks.Clear();
             Dependencies.Clear();
         }
@@ -58,8 +60,11 @@ internal sealed class AgentModel
                 TaskState last = type == AssignmentsMessage.Types.Type.Complete ? TaskState.Starting : TaskState.Running;
                 if (task.DesiredState > TaskState.Assigned && task.Status.State <= last)
                 {
-                    IEnumerable<DependencyKey> there = TaskAssignments.Dependencies(task).Where(key =>
-                        key.Kind == ResourceType.Secret ? view.Get<Secret>(key.Id) is not null : view.Get<Config>(key.Id) is not null);
+                    IEnumerable<DependencyKey> there = TaskAssignments
+                        .Dependencies(task)
+                        .Where(key =>
+                            key.Kind == ResourceType.Secret ? view.Get<Secret>(key.Id) is not null : view.Get<Config>(key.Id) is not null
+                        );
                     Assert.All(there, key => Assert.Contains(Key(key.Kind, key.Id), Dependencies.Keys));
                 }
 

@@ -19,7 +19,11 @@ public sealed class ClosedConnectionsTests
         {
             Node node = TestObjects.Node(id, State.Ready);
             var runtime = new PluginDescription { Type = RuntimeNames.PluginType, Name = id == "containers" ? "docker" : "inproc" };
-            node.Description = new NodeDescription { Hostname = id, Engine = new EngineDescription { Plugins = { runtime } } };
+            node.Description = new NodeDescription
+            {
+                Hostname = id,
+                Engine = new EngineDescription { Plugins = { runtime } },
+            };
             _h.State.Put(node);
         }
 

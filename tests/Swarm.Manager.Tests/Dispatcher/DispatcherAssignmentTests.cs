@@ -75,7 +75,8 @@ public sealed class DispatcherAssignmentTests
         h.Advance(TimeSpan.FromSeconds(8));
         Assert.Equal(
             streams.Select(stream => stream == streams[^1] ? 0 : 20),
-            streams.Select(stream => h.Assignments.Where(sent => sent.Stream == stream).Sum(static sent => sent.Message.Changes.Count)));
+            streams.Select(stream => h.Assignments.Where(sent => sent.Stream == stream).Sum(static sent => sent.Message.Changes.Count))
+        );
     }
 
     [Fact]
@@ -222,8 +223,13 @@ public sealed class DispatcherAssignmentTests
         Assert.Equal((AssignmentAction.Update, TaskState.Remove), (stop.Action, stop.Assignment.Task.DesiredState));
         Assert.Equal((AssignmentAction.Remove, "s1"), (Messages[2].Changes[0].Action, Id(Messages[2].Changes[0])));
         Assert.Equal(
-            new AssignmentChange { Action = AssignmentAction.Remove, Assignment = new Assignment { Task = new ClusterTask { Id = "t1" } } },
-            Assert.Single(Messages[3].Changes));
+            new AssignmentChange
+            {
+                Action = AssignmentAction.Remove,
+                Assignment = new Assignment { Task = new ClusterTask { Id = "t1" } },
+            },
+            Assert.Single(Messages[3].Changes)
+        );
     }
 
     [Fact]
@@ -406,10 +412,16 @@ public sealed class DispatcherAssignmentTests
     {
         var tasks = h.State.View.TasksByNode("n1").Where(task => task.Status.State >= TaskState.Assigned).ToList();
         Assert.Equal(string.Join(" ", tasks.Select(task => task.Id)), string.Join(" ", agent.Tasks.Keys));
-        Assert.All(tasks, task => Assert.True(
-            TaskAssignments.SameForNode(task, agent.Tasks[task.Id])
-            || (task.Status.State == TaskState.Rejected && agent.Tasks[task.Id].DesiredState == TaskState.Assigned)));
-        var needed = tasks.Where(task => task.Status.State <= TaskState.Running).SelectMany(TaskAssignments.Dependencies).Distinct()
+        Assert.All(tasks, task =>
+            Assert.True(
+                TaskAssignments.SameForNode(task, agent.Tasks[task.Id])
+                    || (task.Status.State == TaskState.Rejected && agent.Tasks[task.Id].DesiredState == TaskState.Assigned)
+            )
+        );
+        var needed = tasks
+            .Where(task => task.Status.State <= TaskState.Running)
+            .SelectMany(TaskAssignments.Dependencies)
+            .Distinct()
             .Select(key => (Name: AgentModel.Key(key.Kind, key.Id), Object: Find(h, key)))
             .Where(dependency => dependency.Object is not null)
             .OrderBy(dependency => dependency.Name, StringComparer.Ordinal)

@@ -97,7 +97,8 @@ internal sealed class DispatcherHarness
             node,
             session,
             [.. statuses.Select(s => new UpdateTaskStatusRequest.Types.TaskStatusUpdate { TaskId = s.Task, Status = s.Status })],
-            Now);
+            Now
+        );
         ExecuteOutputs();
         return Responses.GetValueOrDefault(request);
     }

@@ -18,7 +18,13 @@ public sealed class DispatcherSessionTests
     [Fact]
     public void OpenSession_KnownNode_SendsNodeManagersAndRootThenWritesReady()
     {
-        _h.Core.SetManagers([new WeightedPeer { Peer = new Peer { NodeId = "m1", Addr = "10.0.0.1:4242" }, Weight = 10 }]);
+        _h.Core.SetManagers([
+            new WeightedPeer
+            {
+                Peer = new Peer { NodeId = "m1", Addr = "10.0.0.1:4242" },
+                Weight = 10,
+            },
+        ]);
         _h.Lead();
 
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" }, addr: "10.0.0.9");
@@ -60,16 +66,23 @@ public sealed class DispatcherSessionTests
     {
         _h.Lead();
         var docker = new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker };
-        _h.OpenSession("n1", description: new NodeDescription
-        {
-            Platform = new Platform { Os = "linux" },
-            Resources = new Resources { NanoCpus = 4, MemoryBytes = 8 },
-            Engine = new EngineDescription { EngineVersion = "28.5", Plugins = { docker } },
-        });
+        _h.OpenSession(
+            "n1",
+            description: new NodeDescription
+            {
+                Platform = new Platform { Os = "linux" },
+                Resources = new Resources { NanoCpus = 4, MemoryBytes = 8 },
+                Engine = new EngineDescription { EngineVersion = "28.5", Plugins = { docker } },
+            }
+        );
         NodeDescription last = _h.State.Get<Node>("n1")!.Description;
 
         // Agents of earlier versions send this.
-        var empty = new NodeDescription { Resources = new Resources(), Engine = new EngineDescription { Plugins = { docker } } };
+        var empty = new NodeDescription
+        {
+            Resources = new Resources(),
+            Engine = new EngineDescription { Plugins = { docker } },
+        };
         _h.OpenSession("n1", _h.Sessions[^1].Message.SessionId, empty);
         Assert.Equal(last, _h.State.Get<Node>("n1")!.Description);
 
@@ -117,8 +130,7 @@ public sealed class DispatcherSessionTests
 
         _h.Closed.Clear();
         long fourth = _h.OpenSession("n1");
-        Assert.Equal(
-            (fourth, SwarmErrorCode.Unavailable, "node n1 exceeded rate limit count of registrations"), Assert.Single(_h.Closed));
+        Assert.Equal((fourth, SwarmErrorCode.Unavailable, "node n1 exceeded rate limit count of registrations"), Assert.Single(_h.Closed));
 
         _h.Advance(TimeSpan.FromSeconds(5));
         _h.Closed.Clear();
@@ -303,8 +315,7 @@ public sealed class DispatcherSessionTests
 
         Assert.Equal(2, _h.Closed.Count(closed => closed.Code == SwarmErrorCode.NotLeader));
         Assert.Null(_h.Core.NextTimer);
-        Assert.Equal(
-            SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", session, _h.Now)).Code);
+        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", session, _h.Now)).Code);
     }
 
     [Fact]

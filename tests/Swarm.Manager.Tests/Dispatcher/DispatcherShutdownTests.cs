@@ -86,7 +86,10 @@ public sealed class DispatcherShutdownTests
     {
         Lead();
         Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message);
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code);
+        Assert.Equal(
+            SwarmErrorCode.NotFound,
+            Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code
+        );
         Assert.Equal(State.Ready, Stored.Status.State);
     }
 

@@ -11,7 +11,14 @@ public sealed class DispatcherStatusTests
 
     public DispatcherStatusTests()
     {
-        _h = new DispatcherHarness(new DispatcherOptions { MaxWriteItems = 10, MaxWritesInFlight = 2, MaxStatusQueue = 50 });
+        _h = new DispatcherHarness(
+            new DispatcherOptions
+            {
+                MaxWriteItems = 10,
+                MaxWritesInFlight = 2,
+                MaxStatusQueue = 50,
+            }
+        );
         _h.State.Put(TestObjects.Node("n1"));
         for (int i = 0; i < 30; i++)
         {
@@ -58,7 +65,11 @@ public sealed class DispatcherStatusTests
     [Fact]
     public void Report_WithATimeThatIsNone_IsStoredWithTheTimeNow()
     {
-        var status = new ClusterTaskStatus { State = TaskState.Running, Timestamp = new() { Seconds = long.MaxValue, Nanos = -1 } };
+        var status = new ClusterTaskStatus
+        {
+            State = TaskState.Running,
+            Timestamp = new() { Seconds = long.MaxValue, Nanos = -1 },
+        };
 
         Assert.Null(_h.Report(1, "n1", _h.Register("n1"), ("t1", status)));
 
@@ -70,7 +81,13 @@ public sealed class DispatcherStatusTests
     [InlineData(25, "old")]
     public void Report_OfTheSameStateWithAnOlderTime_IsIgnoredWhileAFollowerCanRepeatIt(int seconds, string expected)
     {
-        ClusterTaskStatus Create(string message, int time) => new() { State = TaskState.Running, Message = message, Timestamp = new() { Seconds = time } };
+        ClusterTaskStatus Create(string message, int time) =>
+            new()
+            {
+                State = TaskState.Running,
+                Message = message,
+                Timestamp = new() { Seconds = time },
+            };
         _h.Report(1, "n1", _h.Register("n1"), ("t1", Create("new", 2)));
         _h.Advance(TimeSpan.FromSeconds(seconds));
 
@@ -94,8 +111,7 @@ public sealed class DispatcherStatusTests
     [Fact]
     public void Report_OfAnotherNodesTask_IsDeniedAndWritesNothing()
     {
-        SwarmException? e = _h.Report(
-            1, "n1", _h.Register("n1"), ("t1", Status(TaskState.Running)), ("foreign", Status(TaskState.Failed)));
+        SwarmException? e = _h.Report(1, "n1", _h.Register("n1"), ("t1", Status(TaskState.Running)), ("foreign", Status(TaskState.Failed)));
 
         Assert.Equal(SwarmErrorCode.PermissionDenied, e!.Code);
         Assert.Equal(TaskState.Assigned, _h.State.Get<ClusterTask>("t1")!.Status.State);

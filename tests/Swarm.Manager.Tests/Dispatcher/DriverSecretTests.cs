@@ -68,8 +68,12 @@ public sealed class DriverSecretTests
 
         Assert.Equal(
             [("s1.t1", "for t1"), ("s1.t2", "for t2")],
-            Changes().Select(static c => c.Assignment.Secret).OfType<Secret>()
-                .Select(static s => (s.Id, s.Spec.Data.ToStringUtf8())).Order());
+            Changes()
+                .Select(static c => c.Assignment.Secret)
+                .OfType<Secret>()
+                .Select(static s => (s.Id, s.Spec.Data.ToStringUtf8()))
+                .Order()
+        );
     }
 
     [Fact]
@@ -223,8 +227,8 @@ public sealed class DriverSecretTests
         return session;
     }
 
-    private IEnumerable<string> Sent() => Changes().Select(static c =>
-        c.Assignment.Task is { } task ? $"{task.Id} {task.DesiredState}" : c.Assignment.Secret.Id);
+    private IEnumerable<string> Sent() =>
+        Changes().Select(static c => c.Assignment.Task is { } task ? $"{task.Id} {task.DesiredState}" : c.Assignment.Secret.Id);
 
     private AssignmentChange[] Changes() => [.. _h.Assignments.SelectMany(static sent => sent.Message.Changes)];
 }

@@ -20,8 +20,14 @@ public sealed class LeaderLinkTests
         var stores = new ReplicatedStores(seed: 1, members: 3, services: member =>
         {
             DispatcherService dispatcher = dispatchers[member] = new DispatcherService(
-                member.Writer, new DispatcherOptions(), member.Host.Create("dispatcher"), $"node{dispatchers.Count + 1}", $"{member.Host.Name}:4242",
-                new SeededIdGenerator(new SeededRandom(2)), seed: 3);
+                member.Writer,
+                new DispatcherOptions(),
+                member.Host.Create("dispatcher"),
+                $"node{dispatchers.Count + 1}",
+                $"{member.Host.Name}:4242",
+                new SeededIdGenerator(new SeededRandom(2)),
+                seed: 3
+            );
             ServerServiceDefinition links = dispatcher.UseGroup(new Group(member));
             dispatcher.Start();
             return acceptsLinks ? [Dispatcher.BindService(dispatcher), links] : [Dispatcher.BindService(dispatcher)];
@@ -30,7 +36,9 @@ public sealed class LeaderLinkTests
         stores.AddNodes(leader, count: 4);
         ReplicatedStores.Member follower = stores.Members.Values.First(m => m != leader);
         Mailbox node = stores.Loop.AddHost("node4").Create("node");
-        var client = new Dispatcher.DispatcherClient(stores.Connector("node4", 4, node).Connect($"{follower.Host.Name}:4242", SwarmRoleNames.Manager).Invoker);
+        var client = new Dispatcher.DispatcherClient(
+            stores.Connector("node4", 4, node).Connect($"{follower.Host.Name}:4242", SwarmRoleNames.Manager).Invoker
+        );
         T Get<T>(Func<Task<T>> work) => stores.Loop.Run(node, work, TimeSpan.FromMinutes(1));
 
         using AsyncServerStreamingCall<SessionMessage> session = client.Session(new SessionRequest());
@@ -45,7 +53,10 @@ public sealed class LeaderLinkTests
             stores.Loop.RunFor(Get(async () => await client.HeartbeatAsync(new HeartbeatRequest { SessionId = id })).Period.ToTimeSpan());
         }
 
-        Assert.Equal((onLeader, onFollower), (dispatchers[leader].Statistics.ConnectedNodes, dispatchers[follower].Statistics.ConnectedNodes));
+        Assert.Equal(
+            (onLeader, onFollower),
+            (dispatchers[leader].Statistics.ConnectedNodes, dispatchers[follower].Statistics.ConnectedNodes)
+        );
         Assert.Equal(NodeStatus.Types.State.Ready, leader.Writer.Committed.Get<Node>("node4")!.Status.State);
     }
 
@@ -76,6 +87,7 @@ public sealed class LeaderLinkTests
 
         public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => throw new NotSupportedException();
 
-        public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) => localServices;
+        public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
+            localServices;
     }
 }

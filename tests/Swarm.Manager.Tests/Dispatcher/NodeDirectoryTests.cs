@@ -64,7 +64,16 @@ public sealed class NodeDirectoryTests
     [Fact]
     public void LateReportOfAClosedSession_DoesNotTakeAConnectedNode()
     {
-        Report(Second, new ServedNodeChange { NodeId = "n1", IsNew = true, Phase = Phase.Broken, Status = new() { State = State.Disconnected } });
+        Report(
+            Second,
+            new ServedNodeChange
+            {
+                NodeId = "n1",
+                IsNew = true,
+                Phase = Phase.Broken,
+                Status = new() { State = State.Disconnected },
+            }
+        );
 
         Assert.Empty(Report(First).MovedNodeIds);
         Assert.Equal(State.Ready, Stored);
@@ -88,7 +97,15 @@ public sealed class NodeDirectoryTests
     [InlineData(Phase.Closed, State.Down)]
     public void LinkEnds_NodeHasAnnouncedItsShutdown_KeepsItsStatusAndIsNotLost(Phase phase, State state)
     {
-        Report(First, new ServedNodeChange { NodeId = "n1", Phase = phase, Status = new() { State = state, Message = NodeShutdown.Message } });
+        Report(
+            First,
+            new ServedNodeChange
+            {
+                NodeId = "n1",
+                Phase = phase,
+                Status = new() { State = state, Message = NodeShutdown.Message },
+            }
+        );
 
         _h.Core.OnStreamClosed(First, _h.Now);
         Wait(5, Second);
@@ -136,9 +153,21 @@ public sealed class NodeDirectoryTests
         Assert.Equal(("first", State.Disconnected), (check.ManagerId, Stored));
     }
 
-    private static ServedNodeChange Connected() => new() { NodeId = "n1", IsNew = true, Status = new() { State = State.Ready, Addr = "10.0.0.9" } };
+    private static ServedNodeChange Connected() =>
+        new()
+        {
+            NodeId = "n1",
+            IsNew = true,
+            Status = new() { State = State.Ready, Addr = "10.0.0.9" },
+        };
 
-    private static ServedNodeChange Silent() => new() { NodeId = "n1", Phase = Phase.Silent, Status = new() { State = State.Down } };
+    private static ServedNodeChange Silent() =>
+        new()
+        {
+            NodeId = "n1",
+            Phase = Phase.Silent,
+            Status = new() { State = State.Down },
+        };
 
     private ServedNodeChangesResponse Report(long link, params ServedNodeChange[] changes)
     {

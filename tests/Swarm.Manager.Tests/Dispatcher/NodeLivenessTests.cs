@@ -169,8 +169,8 @@ public sealed class NodeLivenessTests
         }
     }
 
-    private static string TaskIds(ReactorOutput output) => string.Join(
-        ' ', Assert.IsType<DispatcherCommand.OrphanTasks>(Assert.IsType<DispatcherOutput.Post>(output).Command).TaskIds);
+    private static string TaskIds(ReactorOutput output) =>
+        string.Join(' ', Assert.IsType<DispatcherCommand.OrphanTasks>(Assert.IsType<DispatcherOutput.Post>(output).Command).TaskIds);
 
     private IReadOnlyList<string> Silent(double periods) => _heartbeats.OnTimer(_state.Now + (periods * Period));
 

@@ -36,7 +36,9 @@ public sealed class NodeSessionsTests
         Open(1, "", isNew: true);
         string id = Open(2, "other", isNew: true).Id;
 
-        SwarmException e = Assert.Throws<SwarmException>(() => _sessions.Open(3, _state.Get<Node>("n1")!, "", _state.Now + TimeSpan.FromSeconds(7.9), out _));
+        SwarmException e = Assert.Throws<SwarmException>(() =>
+            _sessions.Open(3, _state.Get<Node>("n1")!, "", _state.Now + TimeSpan.FromSeconds(7.9), out _)
+        );
         Assert.Equal((SwarmErrorCode.Unavailable, id), (e.Code, _sessions.Check("n1", id).Id));
         _sessions.Open(4, _state.Get<Node>("n1")!, "", _state.Now + TimeSpan.FromSeconds(8), out bool isNew);
 

@@ -114,15 +114,23 @@ public sealed class TaskStatusReportsTests
         Assert.Null(_reports.NextTimer);
     }
 
-    private static string TaskIds(DispatcherOutput.Post post) => string.Join(
-        ' ', Assert.IsType<DispatcherCommand.WriteStatuses>(post.Command).Statuses.Select(status => status.TaskId));
+    private static string TaskIds(DispatcherOutput.Post post) =>
+        string.Join(' ', Assert.IsType<DispatcherCommand.WriteStatuses>(post.Command).Statuses.Select(status => status.TaskId));
 
-    private void Add(long request, params string[] tasks) => _reports.Add(
-        request,
-        "n1",
-        [.. tasks.Select(task => new Update { TaskId = task, Status = new ClusterTaskStatus { State = TaskState.Running } })],
-        _state.View,
-        _state.Now);
+    private void Add(long request, params string[] tasks) =>
+        _reports.Add(
+            request,
+            "n1",
+            [
+                .. tasks.Select(task => new Update
+                {
+                    TaskId = task,
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                }),
+            ],
+            _state.View,
+            _state.Now
+        );
 
     private List<DispatcherOutput.Post> Posts() => [.. _outputs.Take().Cast<DispatcherOutput.Post>()];
 }

@@ -30,7 +30,10 @@ public sealed class VolumeAssignmentTests
         SetState(State.Published);
 
         Assert.Equal(["Update s1", "Update v1"], TakeChanges());
-        Assert.Equal(("plugin-v1", "nfs", "disk-7"), (_lastVolume!.VolumeId, _lastVolume.Driver.Name, _lastVolume.PublishContext["device"]));
+        Assert.Equal(
+            ("plugin-v1", "nfs", "disk-7"),
+            (_lastVolume!.VolumeId, _lastVolume.Driver.Name, _lastVolume.PublishContext["device"])
+        );
     }
 
     [Fact]
@@ -98,8 +101,18 @@ public sealed class VolumeAssignmentTests
         _h.Advance(TimeSpan.FromSeconds(1));
     }
 
-    private void Put(State state) => _volume = _h.State.Put(_volume.WithStatus(
-        "n1", new VolumePublishStatus { NodeId = "n1", State = state, PublishContext = { ["device"] = "disk-7" } }));
+    private void Put(State state) =>
+        _volume = _h.State.Put(
+            _volume.WithStatus(
+                "n1",
+                new VolumePublishStatus
+                {
+                    NodeId = "n1",
+                    State = state,
+                    PublishContext = { ["device"] = "disk-7" },
+                }
+            )
+        );
 
     // Returns the actions and ids of the changes since the last call.
     private List<string> TakeChanges()

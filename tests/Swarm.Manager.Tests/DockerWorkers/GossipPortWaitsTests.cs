@@ -18,7 +18,13 @@ public sealed class GossipPortWaitsTests
         _dispatcher.State.Put(TestObjects.Cluster().WithNetworkBootstrapKeys([new EncryptionKey { Subsystem = "networking:gossip" }]));
         _dispatcher.State.Put(TestObjects.Node("n1"));
         _dispatcher.Lead();
-        _dispatcher.Core.SetManagers([new WeightedPeer { Peer = new Api.Peer { NodeId = "manager", Addr = OfManager + ":4242" }, Weight = 1 }]);
+        _dispatcher.Core.SetManagers([
+            new WeightedPeer
+            {
+                Peer = new Api.Peer { NodeId = "manager", Addr = OfManager + ":4242" },
+                Weight = 1,
+            },
+        ]);
         _dispatcher.ExecuteOutputs();
     }
 

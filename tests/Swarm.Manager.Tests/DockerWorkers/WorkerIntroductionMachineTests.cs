@@ -57,7 +57,12 @@ public sealed class WorkerIntroductionMachineTests
             Worker(2),
             WorkerNodes.Node("native", "10.0.0.3", WorkerNodes.Native),
             WorkerNodes.Node("down", "10.0.0.4", state: NodeStatus.Types.State.Down),
-            new Node { Id = "new", Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "10.0.0.5" } });
+            new Node
+            {
+                Id = "new",
+                Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "10.0.0.5" },
+            }
+        );
 
         int[] others = [3, 4, 5, 6];
         Assert.All(others, i => Assert.Equal(IntroductionResult.Unknown, core.Open(Address(i), out _)));
@@ -74,7 +79,10 @@ public sealed class WorkerIntroductionMachineTests
         WorkerIntroduction core = Create(Worker(2), Worker(3));
         IntroductionResult Open(int worker) => core.Open(Address(worker), out _);
 
-        Assert.Equal([IntroductionResult.Accepted, IntroductionResult.Accepted, IntroductionResult.TooManyConnections], [Open(2), Open(2), Open(2)]);
+        Assert.Equal(
+            [IntroductionResult.Accepted, IntroductionResult.Accepted, IntroductionResult.TooManyConnections],
+            [Open(2), Open(2), Open(2)]
+        );
         Assert.Equal([IntroductionResult.Accepted, IntroductionResult.TooManyConnections], [Open(3), Open(3)]);
 
         core.Close(Address(2));

@@ -12,15 +12,24 @@ internal static class WorkerNodes
     public static readonly NodeDescription Native = Describe(("Network", "overlay"), ("Runtime", "process"));
 
     public static Node Node(
-        string id, string address, NodeDescription? description = null, NodeStatus.Types.State state = NodeStatus.Types.State.Ready) => new()
+        string id,
+        string address,
+        NodeDescription? description = null,
+        NodeStatus.Types.State state = NodeStatus.Types.State.Ready
+    ) =>
+        new()
         {
             Id = id,
             Description = description ?? Engine,
             Status = new NodeStatus { State = state, Addr = address },
         };
 
-    private static NodeDescription Describe(params (string Type, string Name)[] plugins) => new()
-    {
-        Engine = new EngineDescription { Plugins = { plugins.Select(static p => new PluginDescription { Type = p.Type, Name = p.Name }) } },
-    };
+    private static NodeDescription Describe(params (string Type, string Name)[] plugins) =>
+        new()
+        {
+            Engine = new EngineDescription
+            {
+                Plugins = { plugins.Select(static p => new PluginDescription { Type = p.Type, Name = p.Name }) },
+            },
+        };
 }

@@ -84,10 +84,8 @@ public sealed class BootstrapTests
         ClusterBootstrap one = ClusterBootstrap.Create(_issuer, _ids, TimeProvider.System);
         ClusterBootstrap two = ClusterBootstrap.Create(_issuer, _ids, TimeProvider.System);
 
-        Assert.Throws<ArgumentException>(
-            () => new ClusterBootstrap(one.ClusterId, one.Ca, two.WorkerToken, one.ManagerToken, one.Node));
-        Assert.Throws<ArgumentException>(
-            () => new ClusterBootstrap(one.ClusterId, one.Ca, one.WorkerToken, one.ManagerToken, two.Node));
+        Assert.Throws<ArgumentException>(() => new ClusterBootstrap(one.ClusterId, one.Ca, two.WorkerToken, one.ManagerToken, one.Node));
+        Assert.Throws<ArgumentException>(() => new ClusterBootstrap(one.ClusterId, one.Ca, one.WorkerToken, one.ManagerToken, two.Node));
     }
 
     [Fact]
@@ -103,6 +101,7 @@ public sealed class BootstrapTests
         Assert.Contains(
             "HeartbeatGraceMultiplier must be at least 2, but it is 1",
             Assert.Throws<ArgumentException>(options.Validate).Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 }

@@ -36,9 +36,9 @@ public sealed class ChurnTests
         world.Until(() => world.Manager.Writer.Counters.IsIdle);
         Assert.Equal(0, world.Manager.Writer.Counters.Errors);
         Assert.Equal(0, world.Manager.Writer.Counters.EntriesRejected);
-        Assert.All(
-            world.State.All<ClusterTask>(),
-            t => Assert.True(t.NodeId.Length == 0 || t.ObservedState().IsTerminal() || world.State.Get<Node>(t.NodeId) is not null));
+        Assert.All(world.State.All<ClusterTask>(), t =>
+            Assert.True(t.NodeId.Length == 0 || t.ObservedState().IsTerminal() || world.State.Get<Node>(t.NodeId) is not null)
+        );
     }
 
     private static void Act(ManagerWorld world, SeededRandom random, List<FakeNode> nodes, Service[] services)
@@ -60,32 +60,44 @@ public sealed class ChurnTests
             case 3 when node is not null:
                 nodes.Remove(node);
                 Node stored = world.State.Get<Node>(node.Id)!;
-                world.Ask(async () => await world.Control.UpdateNodeAsync(new UpdateNodeRequest
-                {
-                    NodeId = stored.Id,
-                    NodeVersion = stored.Meta.Version,
-                    Spec = stored.Spec.WithAvailability(NodeSpec.Types.Availability.Drain),
-                }));
+                world.Ask(async () =>
+                    await world.Control.UpdateNodeAsync(
+                        new UpdateNodeRequest
+                        {
+                            NodeId = stored.Id,
+                            NodeVersion = stored.Meta.Version,
+                            Spec = stored.Spec.WithAvailability(NodeSpec.Types.Availability.Drain),
+                        }
+                    )
+                );
                 break;
             case 4:
                 Cluster cluster = world.State.Get<Cluster>(world.Bootstrap.ClusterId)!;
-                world.Ask(async () => await world.Control.UpdateClusterAsync(new UpdateClusterRequest
-                {
-                    ClusterId = cluster.Id,
-                    ClusterVersion = cluster.Meta.Version,
-                    Spec = cluster.Spec,
-                    Rotation = new KeyRotation { WorkerJoinToken = true },
-                }));
+                world.Ask(async () =>
+                    await world.Control.UpdateClusterAsync(
+                        new UpdateClusterRequest
+                        {
+                            ClusterId = cluster.Id,
+                            ClusterVersion = cluster.Meta.Version,
+                            Spec = cluster.Spec,
+                            Rotation = new KeyRotation { WorkerJoinToken = true },
+                        }
+                    )
+                );
                 break;
             case 5:
                 Service service = world.State.Get<Service>(services[random.Next(services.Length)].Id)!;
                 ulong replicas = (ulong)random.Next(12);
-                world.Ask(async () => await world.Control.UpdateServiceAsync(new UpdateServiceRequest
-                {
-                    ServiceId = service.Id,
-                    ServiceVersion = service.Meta.Version,
-                    Spec = service.Spec.WithReplicated(new ReplicatedService { Replicas = replicas }),
-                }));
+                world.Ask(async () =>
+                    await world.Control.UpdateServiceAsync(
+                        new UpdateServiceRequest
+                        {
+                            ServiceId = service.Id,
+                            ServiceVersion = service.Meta.Version,
+                            Spec = service.Spec.WithReplicated(new ReplicatedService { Replicas = replicas }),
+                        }
+                    )
+                );
                 break;
         }
     }

@@ -43,11 +43,13 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     public async Task JoinAsync(string token)
     {
-        await using IRpcConnection unverified = network.CreateConnector(RpcTrust.Unverified)
+        await using IRpcConnection unverified = network
+            .CreateConnector(RpcTrust.Unverified)
             .Connect(ManagerWorld.Address, SwarmRoleNames.CertificateAuthority);
         var ca = new CA.CAClient(unverified.Invoker);
         ByteString root = (await ca.GetRootCACertificateAsync(new GetRootCACertificateRequest())).Certificate;
-        await using IRpcConnection verified = network.CreateConnector(RpcTrust.RootOnly(root))
+        await using IRpcConnection verified = network
+            .CreateConnector(RpcTrust.RootOnly(root))
             .Connect(ManagerWorld.Address, SwarmRoleNames.CertificateAuthority);
         await ObtainAsync(new NodeCA.NodeCAClient(verified.Invoker), token, root);
     }
@@ -71,9 +73,11 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
     {
         _request = issuer.CreateRequest();
         IssueNodeCertificateResponse issued = await ca.IssueNodeCertificateAsync(
-            new IssueNodeCertificateRequest { Csr = _request.CertificatePem, Token = token });
+            new IssueNodeCertificateRequest { Csr = _request.CertificatePem, Token = token }
+        );
         NodeCertificateStatusResponse status = await ca.NodeCertificateStatusAsync(
-            new NodeCertificateStatusRequest { NodeId = issued.NodeId });
+            new NodeCertificateStatusRequest { NodeId = issued.NodeId }
+        );
         Assert.Equal(IssuanceStatus.Types.State.Issued, status.Status.State);
         Assert.Equal(_request.CertificatePem, status.Certificate.Csr);
         var pair = new CertificateKeyPair(status.Certificate.Certificate_, _request.KeyPem);
@@ -161,7 +165,9 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         while (true)
         {
             HeartbeatResponse response = await dispatcher.HeartbeatAsync(
-                new HeartbeatRequest { SessionId = session }, cancellationToken: cancellationToken);
+                new HeartbeatRequest { SessionId = session },
+                cancellationToken: cancellationToken
+            );
             await Task.Delay(response.Period.ToTimeSpan(), Mailbox.Time, cancellationToken);
         }
     }
@@ -169,7 +175,9 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
     private async Task WorkAsync(Dispatcher.DispatcherClient dispatcher, string session, CancellationToken cancellationToken)
     {
         using AsyncServerStreamingCall<AssignmentsMessage> assignments = dispatcher.Assignments(
-            new AssignmentsRequest { SessionId = session }, cancellationToken: cancellationToken);
+            new AssignmentsRequest { SessionId = session },
+            cancellationToken: cancellationToken
+        );
         while (await assignments.ResponseStream.MoveNext(cancellationToken))
         {
             AssignmentsMessage message = assignments.ResponseStream.Current;
@@ -218,9 +226,11 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         foreach (ClusterTask task in Tasks.Values.ToList())
         {
             bool run = task.DesiredState == TaskState.Running;
-            TaskState[] states = task.Status.State >= TaskState.Complete ? []
+            TaskState[] states =
+                task.Status.State >= TaskState.Complete ? []
                 : run ? [TaskState.Accepted, TaskState.Preparing, TaskState.Running]
-                : task.DesiredState > TaskState.Running ? [TaskState.Shutdown] : [TaskState.Accepted, TaskState.Ready];
+                : task.DesiredState > TaskState.Running ? [TaskState.Shutdown]
+                : [TaskState.Accepted, TaskState.Ready];
             foreach (TaskState state in states.Where(state => state > task.Status.State))
             {
                 var status = new ClusterTaskStatus
@@ -240,7 +250,9 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
     private async Task ServeLogsAsync(LogBroker.LogBrokerClient broker, CancellationToken cancellationToken)
     {
         using AsyncServerStreamingCall<SubscriptionMessage> listening = broker.ListenSubscriptions(
-            new ListenSubscriptionsRequest(), cancellationToken: cancellationToken);
+            new ListenSubscriptionsRequest(),
+            cancellationToken: cancellationToken
+        );
         while (await listening.ResponseStream.MoveNext(cancellationToken))
         {
             SubscriptionMessage subscription = listening.ResponseStream.Current;
@@ -249,23 +261,33 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
                 continue;
             }
 
-            using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> publishing =
-                broker.PublishLogs(cancellationToken: cancellationToken);
+            using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> publishing = broker.PublishLogs(
+                cancellationToken: cancellationToken
+            );
             foreach (ClusterTask task in Tasks.Values.Where(task => subscription.Selector.ServiceIds.Contains(task.ServiceId)))
             {
                 var line = new LogMessage
                 {
-                    Context = new LogContext { NodeId = Id, ServiceId = task.ServiceId, TaskId = task.Id },
+                    Context = new LogContext
+                    {
+                        NodeId = Id,
+                        ServiceId = task.ServiceId,
+                        TaskId = task.Id,
+                    },
                     Timestamp = Timestamp.FromDateTimeOffset(Mailbox.Time.GetUtcNow()),
                     Stream = LogStream.Stdout,
                     Data = ByteString.CopyFrom(Encoding.UTF8.GetBytes($"hello from {task.Id}\n")),
                 };
                 await publishing.RequestStream.WriteAsync(
-                    new PublishLogsMessage { SubscriptionId = subscription.Id, Messages = { line } }, CancellationToken.None);
+                    new PublishLogsMessage { SubscriptionId = subscription.Id, Messages = { line } },
+                    CancellationToken.None
+                );
             }
 
             await publishing.RequestStream.WriteAsync(
-                new PublishLogsMessage { SubscriptionId = subscription.Id, Close = true }, CancellationToken.None);
+                new PublishLogsMessage { SubscriptionId = subscription.Id, Close = true },
+                CancellationToken.None
+            );
             await publishing.RequestStream.CompleteAsync();
             await publishing;
         }

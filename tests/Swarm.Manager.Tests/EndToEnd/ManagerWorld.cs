@@ -47,7 +47,8 @@ internal sealed class ManagerWorld
             _managerHost,
             ids,
             Issuer,
-            _random.NextUInt64());
+            _random.NextUInt64()
+        );
         var credentials = new NodeCredentialsSource(Bootstrap.Node);
         InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
         var listen = new InMemoryListenOptions { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
@@ -101,13 +102,23 @@ internal sealed class ManagerWorld
     public T Ask<T>(Func<Task<T>> work) => Loop.Run(Mailbox, work, Limit);
 
     public void Until(Func<bool> condition, int seconds = 60) =>
-        Assert.True(Loop.RunUntil(condition, TimeSpan.FromSeconds(seconds)), $"the condition is still false after {seconds} s: {Describe()}");
+        Assert.True(
+            Loop.RunUntil(condition, TimeSpan.FromSeconds(seconds)),
+            $"the condition is still false after {seconds} s: {Describe()}"
+        );
 
-    private string Describe() => string.Join(
-        "; ",
-        State.All<Node>().Select(node => $"{node.Id} {node.Status}").Concat(
-            State.All<ClusterTask>().Select(task => $"task on '{task.NodeId}' has desired state {task.DesiredState}: {task.Status}")).Concat(
-            _fakes.Select(fake => $"{fake.Hostname} has {fake.Tasks.Count} tasks, last error {fake.LastError}")).Concat(_log.Lines));
+    private string Describe() =>
+        string.Join(
+            "; ",
+            State
+                .All<Node>()
+                .Select(node => $"{node.Id} {node.Status}")
+                .Concat(
+                    State.All<ClusterTask>().Select(task => $"task on '{task.NodeId}' has desired state {task.DesiredState}: {task.Status}")
+                )
+                .Concat(_fakes.Select(fake => $"{fake.Hostname} has {fake.Tasks.Count} tasks, last error {fake.LastError}"))
+                .Concat(_log.Lines)
+        );
 
     public Service CreateService(string name, ulong replicas, Action<ContainerSpec>? change = null)
     {
@@ -135,7 +146,12 @@ internal sealed class RecordingIssuer(SeededRandom random) : SimulatedCertificat
     public List<CertificateKeyPair> Roots { get; } = [];
 
     internal override ByteString Issue(
-        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+        CertificateKeyPair root,
+        ByteString requestPem,
+        CertificateSubject subject,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter
+    )
     {
         Roots.Add(root);
         return base.Issue(root, requestPem, subject, notBefore, notAfter);

@@ -27,13 +27,23 @@ public sealed class RealClockTests
             mailboxes,
             SystemIdGenerator.Instance,
             issuer,
-            seed: 1);
+            seed: 1
+        );
         InMemoryHost host = network.AddHost("10.0.0.1", mailboxes.Create("rpc"));
         var credentials = new NodeCredentialsSource(bootstrap.Node);
         await using IAsyncDisposable remote = host.Listen(
-            ManagerWorld.Address, manager.RemoteServices, credentials, mailboxes.Create("server"));
+            ManagerWorld.Address,
+            manager.RemoteServices,
+            credentials,
+            mailboxes.Create("server")
+        );
         await using IAsyncDisposable local = host.Listen(
-            "local", manager.LocalServices, credentials, mailboxes.Create("local"), new InMemoryListenOptions { IsLocal = true });
+            "local",
+            manager.LocalServices,
+            credentials,
+            mailboxes.Create("local"),
+            new InMemoryListenOptions { IsLocal = true }
+        );
         await manager.StartAsync(cancellationToken);
         var nodes = new List<FakeNode>();
         for (int i = 1; i <= 4; i++)
@@ -46,17 +56,24 @@ public sealed class RealClockTests
 
         await using IRpcConnection connection = host.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager);
         var control = new Control.ControlClient(connection.Invoker);
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(async i => await control.CreateServiceAsync(
-            new CreateServiceRequest
-            {
-                Spec = new ServiceSpec
-                {
-                    Annotations = new Annotations { Name = "web" + i },
-                    Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx:1" } },
-                    Replicated = new ReplicatedService { Replicas = 10 },
-                },
-            },
-            cancellationToken: cancellationToken)));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 8)
+                .Select(async i =>
+                    await control.CreateServiceAsync(
+                        new CreateServiceRequest
+                        {
+                            Spec = new ServiceSpec
+                            {
+                                Annotations = new Annotations { Name = "web" + i },
+                                Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx:1" } },
+                                Replicated = new ReplicatedService { Replicas = 10 },
+                            },
+                        },
+                        cancellationToken: cancellationToken
+                    )
+                )
+        );
 
         using FeedReader feed = manager.Writer.Feed.Subscribe();
         while (manager.Writer.Committed.All<ClusterTask>().Count(task => task.ObservedState() == TaskState.Running) < 80)

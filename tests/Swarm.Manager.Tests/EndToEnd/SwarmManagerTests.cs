@@ -28,7 +28,8 @@ public sealed class SwarmManagerTests
         Node node = Assert.Single(world.State.All<Node>());
         Assert.Equal(
             (bootstrap.Node.NodeId, NodeRole.Manager, IssuanceStatus.Types.State.Issued),
-            (node.Id, node.Role, node.Certificate.Status.State));
+            (node.Id, node.Role, node.Certificate.Status.State)
+        );
         ManagerMember self = Assert.Single(world.Manager.ManagerStatuses.Members);
         Assert.Equal((node.Id, ManagerWorld.Address, true), (self.NodeId, self.Addr, self.IsLeader));
     }
@@ -57,7 +58,9 @@ public sealed class SwarmManagerTests
 
         ManagerStatus shown = nodes.Nodes.Single(node => node.Id == world.Bootstrap.Node.NodeId).ManagerStatus;
         Assert.Equal(
-            (ManagerWorld.Address, true, RaftMemberStatus.Types.Reachability.Reachable), (shown.Addr, shown.Leader, shown.Reachability));
+            (ManagerWorld.Address, true, RaftMemberStatus.Types.Reachability.Reachable),
+            (shown.Addr, shown.Leader, shown.Reachability)
+        );
         Assert.Null(nodes.Nodes.Single(node => node.Id == worker.Id).ManagerStatus);
         Assert.Null(world.State.Get<Node>(world.Bootstrap.Node.NodeId)!.ManagerStatus);
     }
@@ -139,11 +142,21 @@ public sealed class SwarmManagerTests
     {
         var world = new ManagerWorld();
         FakeNode node = world.JoinedNode();
-        var spec = new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = ByteString.CopyFromUtf8("x") };
+        var spec = new SecretSpec
+        {
+            Annotations = new Annotations { Name = "password" },
+            Data = ByteString.CopyFromUtf8("x"),
+        };
         string id = world.Ask(async () => await world.Control.CreateSecretAsync(new CreateSecretRequest { Spec = spec })).Secret.Id;
 
         Service service = world.CreateService("web", 1, container => container.Secrets.Add(
-            new SecretReference { SecretId = id, SecretName = "password", File = new FileTarget { Name = "password" } }));
+                new SecretReference
+                {
+                    SecretId = id,
+                    SecretName = "password",
+                    File = new FileTarget { Name = "password" },
+                }
+            ));
         world.Until(() => world.Running(service.Id).Count == 1);
 
         Assert.Equal(["password"], node.Dependencies);
@@ -173,7 +186,9 @@ public sealed class SwarmManagerTests
     {
         var world = new ManagerWorld();
         FakeNode node = world.JoinedNode();
-        Service service = world.CreateService("large", 25, c => c.Env.Add(["A=" + new string('x', 100_000), "B=" + new string('x', 100_000)]));
+        Service service = world.CreateService("large", 25, c =>
+            c.Env.Add(["A=" + new string('x', 100_000), "B=" + new string('x', 100_000)])
+        );
         world.Until(() => world.Running(service.Id).Count == 25 && node.Tasks.Count == 25);
         Assert.True(node.Tasks.Values.Sum(task => task.CalculateSize()) > SwarmDefaults.MaxMessageSize);
 
@@ -243,8 +258,9 @@ public sealed class SwarmManagerTests
         FakeNode node = world.JoinedNode();
         IRpcConnection connection = node.Connect();
 
-        RpcException e = Assert.Throws<RpcException>(() => world.Do(
-            node.Mailbox, async () => await new Control.ControlClient(connection.Invoker).ListNodesAsync(new ListNodesRequest())));
+        RpcException e = Assert.Throws<RpcException>(() =>
+            world.Do(node.Mailbox, async () => await new Control.ControlClient(connection.Invoker).ListNodesAsync(new ListNodesRequest()))
+        );
 
         Assert.Equal(StatusCode.PermissionDenied, e.StatusCode);
     }
@@ -258,8 +274,11 @@ public sealed class SwarmManagerTests
         var dispatcher = new Dispatcher.DispatcherClient(node.Connect().Invoker);
         string session = node.LastSession!.SessionId;
 
-        RpcException tasks = Assert.Throws<RpcException>(() => world.Do(
-            node.Mailbox, async () => await dispatcher.Tasks(new TasksRequest { SessionId = session }).ResponseStream.MoveNext(default)));
+        RpcException tasks = Assert.Throws<RpcException>(() =>
+            world.Do(node.Mailbox, async () =>
+                await dispatcher.Tasks(new TasksRequest { SessionId = session }).ResponseStream.MoveNext(default)
+            )
+        );
 
         Assert.Equal(StatusCode.Unimplemented, tasks.StatusCode);
     }
@@ -278,7 +297,8 @@ public sealed class SwarmManagerTests
         world.Do(world.Mailbox, async () =>
         {
             using AsyncServerStreamingCall<SubscribeLogsMessage> reading = new Logs.LogsClient(world.Local.Invoker).SubscribeLogs(
-                new SubscribeLogsRequest { Selector = new LogSelector { ServiceIds = { service.Id } } });
+                new SubscribeLogsRequest { Selector = new LogSelector { ServiceIds = { service.Id } } }
+            );
             while (await reading.ResponseStream.MoveNext(default))
             {
                 lines.AddRange(reading.ResponseStream.Current.Messages.Select(message => message.Data.ToStringUtf8()));
@@ -287,7 +307,8 @@ public sealed class SwarmManagerTests
 
         Assert.Equal(
             world.Running(service.Id).Select(task => $"hello from {task.Id}\n").Order(StringComparer.Ordinal),
-            lines.Order(StringComparer.Ordinal));
+            lines.Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
@@ -302,8 +323,9 @@ public sealed class SwarmManagerTests
             Assert.Equal(HealthCheckResponse.Types.ServingStatus.Serving, response.Status);
         }
 
-        RpcException e = Assert.Throws<RpcException>(
-            () => world.Ask(async () => await health.CheckAsync(new HealthCheckRequest { Service = "x" })));
+        RpcException e = Assert.Throws<RpcException>(() =>
+            world.Ask(async () => await health.CheckAsync(new HealthCheckRequest { Service = "x" }))
+        );
         Assert.Equal(StatusCode.NotFound, e.StatusCode);
     }
 
@@ -338,7 +360,9 @@ public sealed class SwarmManagerTests
     public void LeadershipLost_NodesConnectAgainAndTheServiceRuns(ulong seed)
     {
         FaultyProposer? log = null;
-        var world = new ManagerWorld(seed, mailbox => log = new FaultyProposer(mailbox, seed, new FaultyProposerOptions { FaultyTerms = 0 }));
+        var world = new ManagerWorld(seed, mailbox =>
+            log = new FaultyProposer(mailbox, seed, new FaultyProposerOptions { FaultyTerms = 0 })
+        );
         FakeNode node = world.JoinedNode();
         Service service = world.CreateService("web", 3);
         world.Until(() => world.Running(service.Id).Count == 3);

@@ -48,11 +48,15 @@ public sealed class GatewayServiceTests
         var control = new Control.ControlClient(client);
 
         ListSecretsResponse secrets = World.Ask(async () => await control.ListSecretsAsync(new()));
-        ListResourcesResponse resources = World.Ask(async () => await control.ListResourcesAsync(new() { Filters = new() { Kind = HostRecords.Kind } }));
+        ListResourcesResponse resources = World.Ask(async () =>
+            await control.ListResourcesAsync(new() { Filters = new() { Kind = HostRecords.Kind } })
+        );
 
         AssertDenied(() => Next(Follow(client)));
         Assert.Equal(secrets.Secrets.Single().Id, HostRecords.Read(resources.Resources.Single())!.SecretId);
-        Assert.All<IMessage>([secrets, resources], static m => Assert.DoesNotContain("PRIVATE", m.ToByteString().ToStringUtf8(), StringComparison.Ordinal));
+        Assert.All<IMessage>([secrets, resources], static m =>
+            Assert.DoesNotContain("PRIVATE", m.ToByteString().ToStringUtf8(), StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -74,7 +78,11 @@ public sealed class GatewayServiceTests
     public void Container_GetsAHostName_IsReplacedOnceByATaskWithAPort(bool hasNetwork)
     {
         World.JoinedNode();
-        var network = new NetworkSpec { Annotations = new Annotations { Name = "back" }, DriverConfig = new Driver { Name = "overlay" } };
+        var network = new NetworkSpec
+        {
+            Annotations = new Annotations { Name = "back" },
+            DriverConfig = new Driver { Name = "overlay" },
+        };
         World.Ask(async () => await World.Control.CreateNetworkAsync(new() { Spec = network }));
         Service service = World.CreateService("shop", 1);
         uint[]? GetPorts() => World.Running(service.Id) is [var task] ? [.. task.Endpoint.Ports.Select(static p => p.TargetPort)] : null;
@@ -95,7 +103,8 @@ public sealed class GatewayServiceTests
         World.Until(() => GetPorts() is []);
     }
 
-    private static AsyncServerStreamingCall<HostChanges> Follow(CallInvoker invoker) => new Api.Ext.Gateways.GatewaysClient(invoker).Follow(new());
+    private static AsyncServerStreamingCall<HostChanges> Follow(CallInvoker invoker) =>
+        new Api.Ext.Gateways.GatewaysClient(invoker).Follow(new());
 
     private static string AssertDenied(Action call)
     {
@@ -113,25 +122,34 @@ public sealed class GatewayServiceTests
     private string PublishWithCertificate()
     {
         string pem = TestCertificates.Create(Host, World.Mailbox.Time.GetUtcNow());
-        World.Do(World.Mailbox, () => World.Manager.Writer.SubmitAsync(
-            "test", tx => HostSecrets.Put(tx, HostSecrets.Prefix + Host, pem, AcmeSettings.LetsEncrypt)));
+        World.Do(World.Mailbox, () =>
+            World.Manager.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, HostSecrets.Prefix + Host, pem, AcmeSettings.LetsEncrypt))
+        );
         World.CreateService("shop", 0);
         Change(static spec => spec.Annotations.Labels[GatewayLabels.Host] = Host);
         World.Until(() => World.State.ResourcesByKind(HostRecords.Kind).Any());
         return pem;
     }
 
-    private void Change(Action<ServiceSpec> change) => World.Ask(async () =>
-    {
-        Service service = World.State.All<Service>().Single();
-        ServiceSpec spec = service.Spec.Clone();
-        change(spec);
-        return await World.Control.UpdateServiceAsync(new() { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec });
-    });
+    private void Change(Action<ServiceSpec> change) =>
+        World.Ask(async () =>
+        {
+            Service service = World.State.All<Service>().Single();
+            ServiceSpec spec = service.Spec.Clone();
+            change(spec);
+            return await World.Control.UpdateServiceAsync(
+                new()
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version,
+                    Spec = spec,
+                }
+            );
+        });
 
     private void SetLabel(FakeNode worker, string value) => World.Do(World.Mailbox, () => World.Manager.Writer.SubmitAsync("test", tx =>
-    {
-        Node node = tx.Get<Node>(worker.Id)!;
-        tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { [GatewayLabels.NodeLabel] = value } })));
-    }));
+            {
+                Node node = tx.Get<Node>(worker.Id)!;
+                tx.Update(node.WithSpec(node.Spec.WithAnnotations(new Annotations { Labels = { [GatewayLabels.NodeLabel] = value } })));
+            }));
 }

@@ -51,15 +51,24 @@ public sealed class HostKeeperTests
         }
     }
 
-    private static HostStatus? Find(ControlHarness harness) => HostRecords.Read(harness.State.GetByName<Resource>(HostRecords.GetName(Host)));
+    private static HostStatus? Find(ControlHarness harness) =>
+        HostRecords.Read(harness.State.GetByName<Resource>(HostRecords.GetName(Host)));
 
     private static async Task<ControlHarness> StartAsync()
     {
         ControlHarness harness = await ControlHarness.StartAsync();
         Node node = TestObjects.Node("gateway");
-        await harness.PutAsync(node.WithSpec(new NodeSpec { Annotations = new Annotations { Labels = { [GatewayLabels.NodeLabel] = "true" } } }));
+        await harness.PutAsync(
+            node.WithSpec(new NodeSpec { Annotations = new Annotations { Labels = { [GatewayLabels.NodeLabel] = "true" } } })
+        );
         var annotations = new Annotations { Name = "shop", Labels = { [GatewayLabels.Host] = Host } };
-        await harness.PutAsync(new Service { Id = "shop", Spec = new ServiceSpec { Annotations = annotations } });
+        await harness.PutAsync(
+            new Service
+            {
+                Id = "shop",
+                Spec = new ServiceSpec { Annotations = annotations },
+            }
+        );
         return harness;
     }
 

@@ -86,7 +86,10 @@ public sealed class HostPlannerTests
     {
         Fail(Start, TimeSpan.FromHours(requested));
 
-        Assert.Equal(Start.AddHours(hours).ToTimestamp(), new HostPlanner().Plan(_state.View, Start.AddMinutes(1), true).Single().NextAttemptAt);
+        Assert.Equal(
+            Start.AddHours(hours).ToTimestamp(),
+            new HostPlanner().Plan(_state.View, Start.AddMinutes(1), true).Single().NextAttemptAt
+        );
     }
 
     [Fact]
@@ -110,7 +113,13 @@ public sealed class HostPlannerTests
         Issue(Start);
         Fail(Start.AddDays(60), TimeSpan.FromDays(7));
         var annotations = new Annotations { Name = "default", Labels = { [AcmeSettings.UrlLabel] = "https://ca.example" } };
-        _state.Put(new Cluster { Id = "cluster", Spec = new ClusterSpec { Annotations = annotations } });
+        _state.Put(
+            new Cluster
+            {
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = annotations },
+            }
+        );
 
         Assert.All([Start.AddDays(1), Start.AddDays(61)], now => Assert.Equal(now.ToTimestamp(), Plan(now).NextAttemptAt));
         Assert.NotEqual("", Plan(Start).SecretId);
@@ -158,7 +167,18 @@ public sealed class HostPlannerTests
         FailedOrder failure = HostPlanner.Fail(null, Authority, new AcmeResult("", error, TimeSpan.FromMinutes(requested)), Start);
         HostStatus due = Plan(Start);
 
-        var next = HostPlanner.FindNext([new HostStatus { Host = "a.public", Failure = failure, NextAttemptAt = failure.RetryAt }, due], Start);
+        var next = HostPlanner.FindNext(
+            [
+                new HostStatus
+                {
+                    Host = "a.public",
+                    Failure = failure,
+                    NextAttemptAt = failure.RetryAt,
+                },
+                due,
+            ],
+            Start
+        );
 
         Assert.Equal((due, Start.AddMinutes(minutes)), next!.Value);
     }
@@ -176,7 +196,13 @@ public sealed class HostPlannerTests
     {
         var annotations = new Annotations { Name = "shop", Labels = { [GatewayLabels.Host] = host } };
         annotations.Labels[certificate is null ? "owner" : GatewayLabels.Certificate] = certificate ?? "me";
-        _state.Put(new Service { Id = "shop", Spec = new ServiceSpec { Annotations = annotations } });
+        _state.Put(
+            new Service
+            {
+                Id = "shop",
+                Spec = new ServiceSpec { Annotations = annotations },
+            }
+        );
     }
 
     private void PutOwn(int version, string data)
@@ -202,10 +228,15 @@ public sealed class HostPlannerTests
     private HostStatus Store(HostStatus status)
     {
         _state.Apply(static tx => ManagedKinds.EnsureExists(tx, HostRecords.Kind, ""));
-        _state.Put(new Resource
-        {
-            Id = "record", Annotations = new Annotations { Name = HostRecords.GetName(Host) }, Kind = HostRecords.Kind, Payload = Any.Pack(status),
-        });
+        _state.Put(
+            new Resource
+            {
+                Id = "record",
+                Annotations = new Annotations { Name = HostRecords.GetName(Host) },
+                Kind = HostRecords.Kind,
+                Payload = Any.Pack(status),
+            }
+        );
         return status;
     }
 }

@@ -13,7 +13,14 @@ public sealed class LeaseObjectsTests
 {
     private readonly StoreSnapshot _snapshot = new()
     {
-        Extensions = { new Api.Objects.Extension { Id = "e1", Annotations = new Annotations { Name = LeaseObjects.Kind } } },
+        Extensions =
+        {
+            new Api.Objects.Extension
+            {
+                Id = "e1",
+                Annotations = new Annotations { Name = LeaseObjects.Kind },
+            },
+        },
         Resources =
         {
             NewResource("r1", "a", Any.Pack(new Lease { NodeId = "node1", Term = 5 })),
@@ -33,11 +40,12 @@ public sealed class LeaseObjectsTests
     [Fact]
     public void Backup_DoesNotContainLeases() => Assert.Empty(BackupContent.GetObjects(StoreView.FromSnapshot(1, _snapshot)));
 
-    private static Resource NewResource(string id, string name, Any payload) => new()
-    {
-        Id = id,
-        Annotations = new Annotations { Name = $"{LeaseObjects.Kind}.{name}" },
-        Kind = LeaseObjects.Kind,
-        Payload = payload,
-    };
+    private static Resource NewResource(string id, string name, Any payload) =>
+        new()
+        {
+            Id = id,
+            Annotations = new Annotations { Name = $"{LeaseObjects.Kind}.{name}" },
+            Kind = LeaseObjects.Kind,
+            Payload = payload,
+        };
 }

@@ -83,12 +83,12 @@ public sealed class LeaseServiceTests
     {
         ReplicatedStores.Member leader = _group.Elect();
         Task full = leader.Work.RunAsync(() => leader.Writer.SubmitAsync("fill", static tx =>
-        {
-            for (int i = 0; i < LeaseRules.MaxLeases; i++)
             {
-                LeaseObjects.Grant(tx, $"known{i}", new LeaseHolder("", ""));
-            }
-        }));
+                for (int i = 0; i < LeaseRules.MaxLeases; i++)
+                {
+                    LeaseObjects.Grant(tx, $"known{i}", new LeaseHolder("", ""));
+                }
+            }));
         _group.Until(() => full.IsCompletedSuccessfully);
 
         RenewResponse response = Renew(1, "x", ["known1", "new", "known2"]);
@@ -101,19 +101,21 @@ public sealed class LeaseServiceTests
     public async Task OneNode_CannotTakeAllLeases()
     {
         ReplicatedStores.Member leader = _group.Elect();
-        Task<(int Taken, long? Other)> work = leader.Work.RunAsync(() => leader.Writer.SubmitAsync<(int Taken, long? Other)>("take", static tx =>
-        {
-            int taken = 0;
-            for (int i = 0; i < LeaseRules.MaxLeases; i++)
+        Task<(int Taken, long? Other)> work = leader.Work.RunAsync(() =>
+            leader.Writer.SubmitAsync<(int Taken, long? Other)>("take", static tx =>
             {
-                var holder = new LeaseHolder("hostile", "program");
-                taken += LeaseObjects.Grant(tx, $"taken{i}", holder) is null ? 0 : 1;
-                LeaseObjects.Release(tx, $"taken{i}", holder);
-            }
+                int taken = 0;
+                for (int i = 0; i < LeaseRules.MaxLeases; i++)
+                {
+                    var holder = new LeaseHolder("hostile", "program");
+                    taken += LeaseObjects.Grant(tx, $"taken{i}", holder) is null ? 0 : 1;
+                    LeaseObjects.Release(tx, $"taken{i}", holder);
+                }
 
-            long? other = LeaseObjects.Grant(tx, "new", new LeaseHolder("other", "program"));
-            return _ => (taken, other);
-        }));
+                long? other = LeaseObjects.Grant(tx, "new", new LeaseHolder("other", "program"));
+                return _ => (taken, other);
+            })
+        );
         _group.Until(() => work.IsCompletedSuccessfully);
 
         (int count, long? term) = await work;
@@ -152,7 +154,12 @@ public sealed class LeaseServiceTests
     private RenewResponse Renew(ulong manager, string holder, string[] names, params HeldLease[] released)
     {
         var client = new Api.Ext.Leases.LeasesClient(_group.Client($"client{_clients++}", manager));
-        var request = new RenewRequest { HolderId = holder, Names = { names }, Released = { released } };
+        var request = new RenewRequest
+        {
+            HolderId = holder,
+            Names = { names },
+            Released = { released },
+        };
         return _group.Get(async () => await client.RenewAsync(request, deadline: _group.Loop.Now.UtcDateTime.AddSeconds(10)));
     }
 }

@@ -95,7 +95,10 @@ public sealed class LeaseSpreadingTests
             _holders[name] = node;
         }
 
-        if (_spreading.Report(node, [.. names.Where(n => _holders[n] == node)], names.Where(n => _canMove(node, n)), _now) is { Length: > 0 } move)
+        if (
+            _spreading.Report(node, [.. names.Where(n => _holders[n] == node)], names.Where(n => _canMove(node, n)), _now) is
+            { Length: > 0 } move
+        )
         {
             _holders[move] = null;
             _moves.Add(move);

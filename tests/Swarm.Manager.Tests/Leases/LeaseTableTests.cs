@@ -66,10 +66,19 @@ public sealed class LeaseTableTests
     {
         var table = new LeaseTable(
             [
-                KeyValuePair.Create("held", new Lease { NodeId = "node1", HolderId = "program1", Term = 5 }),
+                KeyValuePair.Create(
+                    "held",
+                    new Lease
+                    {
+                        NodeId = "node1",
+                        HolderId = "program1",
+                        Term = 5,
+                    }
+                ),
                 KeyValuePair.Create("released", new Lease { Term = 3 }),
             ],
-            Begin);
+            Begin
+        );
 
         Assert.True(table.TryReserve("released", Begin));
         Assert.False(table.TryReserve("held", Begin + LeaseRules.Duration - TimeSpan.FromTicks(1)));
@@ -84,7 +93,13 @@ public sealed class LeaseTableTests
     {
         var first = new LeaseTable([], Begin);
         first.Grant("a", First, 5, Begin, durationMs);
-        var stored = new Lease { NodeId = "node1", HolderId = "program1", Term = 5, DurationMs = durationMs };
+        var stored = new Lease
+        {
+            NodeId = "node1",
+            HolderId = "program1",
+            Term = 5,
+            DurationMs = durationMs,
+        };
 
         Assert.All([first, new LeaseTable([KeyValuePair.Create("a", stored)], Begin)], table =>
         {

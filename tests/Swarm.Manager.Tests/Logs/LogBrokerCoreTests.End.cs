@@ -107,8 +107,7 @@ public sealed partial class LogBrokerCoreTests
     private void EndTask(string id)
     {
         ClusterTask task = TestObjects.Task(id, "n1", TaskState.Complete).WithDesiredState(TaskState.Shutdown);
-        _state.Put(task.WithSpec(task.Spec.WithRestart(
-            new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None })));
+        _state.Put(task.WithSpec(task.Spec.WithRestart(new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None })));
         Commit();
     }
 }

@@ -11,8 +11,12 @@ public sealed partial class LogBrokerCoreTests
     [Fact]
     public void Subscribe_NodeIsDown_SaysSoAtOnceAndEnds()
     {
-        _state.Put(TestObjects.Node("n2").WithDescription(new NodeDescription { Hostname = "two" })
-            .WithStatus(new NodeStatus { State = NodeStatus.Types.State.Down }));
+        _state.Put(
+            TestObjects
+                .Node("n2")
+                .WithDescription(new NodeDescription { Hostname = "two" })
+                .WithStatus(new NodeStatus { State = NodeStatus.Types.State.Down })
+        );
         _state.Put(TestObjects.Task("t2", "n2", TaskState.Running));
         Commit();
         Listen(Listener, "n1");

@@ -15,8 +15,14 @@ public sealed partial class LogBrokerCoreTests
 
     private readonly TestState _state = new();
     private readonly LogBrokerCore _core = new(
-        new LogBrokerOptions { BufferBytes = 64 * 1024, MessageBytes = 16 * 1024, MaxSubscriptions = 2 },
-        new SeededIdGenerator(new SeededRandom(5)));
+        new LogBrokerOptions
+        {
+            BufferBytes = 64 * 1024,
+            MessageBytes = 16 * 1024,
+            MaxSubscriptions = 2,
+        },
+        new SeededIdGenerator(new SeededRandom(5))
+    );
 
     private readonly List<LogMessage> _lines = [];
     private readonly List<(long Stream, SubscriptionMessage Message)> _told = [];
@@ -29,17 +35,20 @@ public sealed partial class LogBrokerCoreTests
     {
         _state.Put(TestObjects.Node("n1"));
         _state.Put(TestObjects.Node("n2").WithDescription(new NodeDescription { Hostname = "two" }));
-        _state.Put(new Service
-        {
-            Id = "service",
-            Spec = new ServiceSpec
+        _state.Put(
+            new Service
             {
-                Annotations = new Annotations { Name = "web" },
-                Task = TestObjects.Task("", "").Spec.WithRestart(
-                    new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None }),
-                Replicated = new ReplicatedService { Replicas = 1 },
-            },
-        });
+                Id = "service",
+                Spec = new ServiceSpec
+                {
+                    Annotations = new Annotations { Name = "web" },
+                    Task = TestObjects
+                        .Task("", "")
+                        .Spec.WithRestart(new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None }),
+                    Replicated = new ReplicatedService { Replicas = 1 },
+                },
+            }
+        );
         _state.Put(TestObjects.Task("t1", "n1", TaskState.Running));
         _state.TakeChanges();
         _core.StartLeading(_state.View, _state.Now);
@@ -108,7 +117,14 @@ public sealed partial class LogBrokerCoreTests
     public void Subscribe_UnknownObject_IsNotFound(string kind)
     {
         var selector = new LogSelector();
-        (kind switch { "service" => selector.ServiceIds, "task" => selector.TaskIds, _ => selector.NodeIds }).Add("x");
+        (
+            kind switch
+            {
+                "service" => selector.ServiceIds,
+                "task" => selector.TaskIds,
+                _ => selector.NodeIds,
+            }
+        ).Add("x");
 
         Subscribe(selector: selector);
 
@@ -278,12 +294,18 @@ public sealed partial class LogBrokerCoreTests
         Assert.Null(_core.NextTimer);
     }
 
-    private static LogMessage Line(string text, string node = "n1", int second = 1, string task = "t1") => new()
-    {
-        Context = new LogContext { NodeId = node, TaskId = task, ServiceId = "service" },
-        Timestamp = new Timestamp { Seconds = second },
-        Data = ByteString.CopyFromUtf8(text + "\n"),
-    };
+    private static LogMessage Line(string text, string node = "n1", int second = 1, string task = "t1") =>
+        new()
+        {
+            Context = new LogContext
+            {
+                NodeId = node,
+                TaskId = task,
+                ServiceId = "service",
+            },
+            Timestamp = new Timestamp { Seconds = second },
+            Data = ByteString.CopyFromUtf8(text + "\n"),
+        };
 
     private void MaxPassConnect()
     {

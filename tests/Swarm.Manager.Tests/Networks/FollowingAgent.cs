@@ -55,7 +55,11 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
         await using IRpcConnection connection = connector.Connect(manager, SwarmRoleNames.Manager);
         using var ended = new CancellationTokenSource();
         var dispatcher = new Dispatcher.DispatcherClient(connection.Invoker);
-        var request = new SessionRequest { SessionId = _session, Description = new NodeDescription { Hostname = nodeId } };
+        var request = new SessionRequest
+        {
+            SessionId = _session,
+            Description = new NodeDescription { Hostname = nodeId },
+        };
         using AsyncServerStreamingCall<SessionMessage> session = dispatcher.Session(request, cancellationToken: ended.Token);
         if (!await session.ResponseStream.MoveNext(ended.Token))
         {
@@ -67,9 +71,7 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
         _ = GuardAsync(() => FollowAsync(new Api.Ext.Networks.NetworksClient(connection.Invoker), ended.Token), ended);
         try
         {
-            while (await session.ResponseStream.MoveNext(ended.Token))
-            {
-            }
+            while (await session.ResponseStream.MoveNext(ended.Token)) { }
         }
         finally
         {
@@ -99,7 +101,9 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
         while (true)
         {
             HeartbeatResponse response = await dispatcher.HeartbeatAsync(
-                new HeartbeatRequest { SessionId = _session }, cancellationToken: cancellationToken);
+                new HeartbeatRequest { SessionId = _session },
+                cancellationToken: cancellationToken
+            );
             await Task.Delay(response.Period.ToTimeSpan(), _mailbox.Time, cancellationToken);
         }
     }

@@ -14,8 +14,7 @@ public sealed class NetworkHistoryTests
     private static readonly string[] NodeIds = ["n0", "n1", "n2", "n3"];
 
     [Fact]
-    public void Nodes_AfterAnyHistory_HaveTheSameItemsAsANewNode() =>
-        Gen.Int[0, 1_000_000].Sample(seed => Run((ulong)seed), iter: 200);
+    public void Nodes_AfterAnyHistory_HaveTheSameItemsAsANewNode() => Gen.Int[0, 1_000_000].Sample(seed => Run((ulong)seed), iter: 200);
 
     [Theory]
     [InlineData(1)]
@@ -118,21 +117,24 @@ public sealed class NetworkHistoryTests
         IEnumerable<string> networks = own.Union(view.All<Network>().Where(static n => n.Spec.Attachable).Select(static n => n.Id));
         IEnumerable<string> hosts = view.All<Node>().Where(n => IsShared(n.Attachments)).Select(static n => n.Id);
         IEnumerable<string> services = view.All<Service>()
-            .Where(s => s.Endpoint.VirtualIps.Any(v => own.Contains(v.NetworkId))).Select(static s => s.Id);
+            .Where(s => s.Endpoint.VirtualIps.Any(v => own.Contains(v.NetworkId)))
+            .Select(static s => s.Id);
         IEnumerable<string> tasks = view.All<ClusterTask>()
             .Where(t => t.ObservedState() is >= TaskState.Assigned and <= TaskState.Running)
             .Where(t => IsShared(t.Networks) && view.Get<Node>(t.NodeId) is not null)
             .Select(static t => t.Id);
-        return networks.Select(static id => $"Network/{id}").Concat(hosts.Select(static id => $"Host/{id}"))
-            .Concat(services.Select(static id => $"Service/{id}")).Concat(tasks.Select(static id => $"Task/{id}"))
+        return networks
+            .Select(static id => $"Network/{id}")
+            .Concat(hosts.Select(static id => $"Host/{id}"))
+            .Concat(services.Select(static id => $"Service/{id}"))
+            .Concat(tasks.Select(static id => $"Task/{id}"))
             .Order(StringComparer.Ordinal);
     }
 
     private static IEnumerable<string> NetworksOf(IEnumerable<NetworkAttachment> attachments) =>
         attachments.Select(static a => a.Network.Id);
 
-    private static bool IsUp(StoreView view, string nodeId) =>
-        view.Get<Node>(nodeId) is { Status.State: not NodeStatus.Types.State.Down };
+    private static bool IsUp(StoreView view, string nodeId) => view.Get<Node>(nodeId) is { Status.State: not NodeStatus.Types.State.Down };
 
     // The objects of both states were written at different times.
     private static Api.Ext.NetworkChange WithoutMeta(Api.Ext.NetworkChange item)
@@ -146,17 +148,29 @@ public sealed class NetworkHistoryTests
     }
 
     private static IEnumerable<IStoreObject> Stored(StoreView view) =>
-        Enumerable.Empty<IStoreObject>()
-            .Concat(view.All<Network>()).Concat(view.All<Node>()).Concat(view.All<Service>()).Concat(view.All<ClusterTask>());
+        Enumerable
+            .Empty<IStoreObject>()
+            .Concat(view.All<Network>())
+            .Concat(view.All<Node>())
+            .Concat(view.All<Service>())
+            .Concat(view.All<ClusterTask>());
 
     private static void Put(TestState state, IStoreObject stored)
     {
         switch (stored)
         {
-            case Network network: state.Put(network); break;
-            case Node node: state.Put(node); break;
-            case Service service: state.Put(service); break;
-            case ClusterTask task: state.Put(task); break;
+            case Network network:
+                state.Put(network);
+                break;
+            case Node node:
+                state.Put(node);
+                break;
+            case Service service:
+                state.Put(service);
+                break;
+            case ClusterTask task:
+                state.Put(task);
+                break;
         }
     }
 
@@ -200,9 +214,11 @@ public sealed class NetworkHistoryTests
                 state.Remove<ClusterTask>(task);
                 break;
             case 8 or 9 when state.Get<ClusterTask>(task) is { } known:
-                state.Put(random.Next(2) == 0
-                    ? known.WithDesiredState(TaskState.Shutdown)
-                    : known.WithState((TaskState)Math.Min((int)TaskState.Failed, (int)known.Status.State + 64)));
+                state.Put(
+                    random.Next(2) == 0
+                        ? known.WithDesiredState(TaskState.Shutdown)
+                        : known.WithState((TaskState)Math.Min((int)TaskState.Failed, (int)known.Status.State + 64))
+                );
                 break;
             default:
                 TaskState[] states = [TaskState.Pending, TaskState.Assigned, TaskState.Running];

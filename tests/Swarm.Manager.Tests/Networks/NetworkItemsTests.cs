@@ -79,10 +79,23 @@ public sealed class NetworkItemsTests
     public void Service_WithVirtualAddresses_HasAliasesAndOnlyPortsOfAllNodes()
     {
         Service service = NetworkSamples.Service("web", "a", "ingress");
-        service.Spec.Task = new TaskSpec { Networks = { new NetworkAttachmentConfig { Target = "a", Aliases = { "www" } } } };
+        service.Spec.Task = new TaskSpec
+        {
+            Networks =
+            {
+                new NetworkAttachmentConfig { Target = "a", Aliases = { "www" } },
+            },
+        };
         var port = new PortConfig { TargetPort = 80, PublishedPort = 30000 };
         service.Endpoint.Ports.Add(port);
-        service.Endpoint.Ports.Add(new PortConfig { TargetPort = 81, PublishedPort = 81, PublishMode = PortConfig.Types.PublishMode.Host });
+        service.Endpoint.Ports.Add(
+            new PortConfig
+            {
+                TargetPort = 81,
+                PublishedPort = 81,
+                PublishMode = PortConfig.Types.PublishMode.Host,
+            }
+        );
         service.Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = "local,address=192.0.2.1";
         service.Spec.Annotations.Labels["com.docker.stack.namespace"] = "shop";
 
@@ -93,7 +106,14 @@ public sealed class NetworkItemsTests
         Assert.Equal(["www"], item.VirtualAddresses[0].Aliases);
         Assert.Equal([NetworkSamples.AddressOf("a", "web")], item.VirtualAddresses[0].Addresses);
         Assert.Equal(
-            new PublishedServicePort { Port = port, IsLocal = true, HostAddress = "192.0.2.1" }, Assert.Single(item.Ports));
+            new PublishedServicePort
+            {
+                Port = port,
+                IsLocal = true,
+                HostAddress = "192.0.2.1",
+            },
+            Assert.Single(item.Ports)
+        );
     }
 
     [Theory]
@@ -133,7 +153,11 @@ public sealed class NetworkItemsTests
             engine.Labels[ClientAddresses.Label] = obstacle == "older kernel" ? "needs Linux 5.17" : ClientAddresses.Kept;
         }
 
-        var ingress = new Network { Id = "ingress", Spec = new NetworkSpec { Ingress = true, Internal = obstacle == "internal" } };
+        var ingress = new Network
+        {
+            Id = "ingress",
+            Spec = new NetworkSpec { Ingress = true, Internal = obstacle == "internal" },
+        };
         var other = new Network
         {
             Id = "other",
@@ -146,10 +170,16 @@ public sealed class NetworkItemsTests
             Id = "t1",
             Status = new ClusterTaskStatus { State = TaskState.Running },
             Endpoint = new Endpoint { Ports = { port } },
-            Networks = { new NetworkAttachment { Network = ingress, Addresses = { "10.0.0.5/24" } }, new NetworkAttachment { Network = other } },
+            Networks =
+            {
+                new NetworkAttachment { Network = ingress, Addresses = { "10.0.0.5/24" } },
+                new NetworkAttachment { Network = other },
+            },
         };
 
-        NetworkTask item = Read(NetworkItems.Create(task, NetworkSamples.Node("n1").WithDescription(new NodeDescription { Engine = engine })))!.Task;
+        NetworkTask item = Read(
+            NetworkItems.Create(task, NetworkSamples.Node("n1").WithDescription(new NodeDescription { Engine = engine }))
+        )!.Task;
 
         Assert.Equal((accepts, accepts ? "10.0.1.0/24" : ""), (item.AcceptsClientAddresses, string.Concat(item.OtherRanges)));
     }
@@ -159,7 +189,13 @@ public sealed class NetworkItemsTests
     {
         Service service = NetworkSamples.Service("web");
         service.Spec.Endpoint = new EndpointSpec { Mode = EndpointSpec.Types.ResolutionMode.Dnsrr };
-        service.Spec.Task = new TaskSpec { Networks = { new NetworkAttachmentConfig { Target = "b", Aliases = { "www" } } } };
+        service.Spec.Task = new TaskSpec
+        {
+            Networks =
+            {
+                new NetworkAttachmentConfig { Target = "b", Aliases = { "www" } },
+            },
+        };
 
         NetworkAddresses addresses = Assert.Single(Read(NetworkItems.Create(service))!.Service.VirtualAddresses);
         Assert.Equal("b", addresses.NetworkId);
@@ -183,7 +219,9 @@ public sealed class NetworkItemsTests
     public void DockerEngine_AndItsTasks_HaveNoItems()
     {
         var overlay = new PluginDescription { Type = "Network", Name = "overlay" };
-        Node engine = NetworkSamples.Node("n1", "a").WithDescription(new NodeDescription { Engine = new EngineDescription { Plugins = { overlay } } });
+        Node engine = NetworkSamples
+            .Node("n1", "a")
+            .WithDescription(new NodeDescription { Engine = new EngineDescription { Plugins = { overlay } } });
 
         Assert.Null(NetworkItems.Create(engine));
         Assert.Null(Item(Running(), engine));
@@ -198,6 +236,5 @@ public sealed class NetworkItemsTests
 
     private static NetworkTask? Item(ClusterTask task, Node node) => Read(NetworkItems.Create(task, node))?.Task;
 
-    private static NetworkChange? Read(NetworkItem? item) =>
-        item is null ? null : NetworkChange.Parser.ParseFrom(item.Encode(Networks));
+    private static NetworkChange? Read(NetworkItem? item) => item is null ? null : NetworkChange.Parser.ParseFrom(item.Encode(Networks));
 }

@@ -7,12 +7,17 @@ namespace Swarm.Manager.Tests.Networking;
 /// <summary>Creates objects with the networks that an allocator would store.</summary>
 internal static class NetworkSamples
 {
-    public static Network Network(string id, bool isAttachable = false) => new()
-    {
-        Id = id,
-        Spec = new NetworkSpec { Annotations = new Annotations { Name = id }, Attachable = isAttachable },
-        DriverState = new Driver { Name = "overlay" },
-    };
+    public static Network Network(string id, bool isAttachable = false) =>
+        new()
+        {
+            Id = id,
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = id },
+                Attachable = isAttachable,
+            },
+            DriverState = new Driver { Name = "overlay" },
+        };
 
     public static Node Node(string id, params string[] networks)
     {
@@ -28,17 +33,24 @@ internal static class NetworkSamples
     public static Service Service(string id, params string[] networks)
     {
         var spec = new ServiceSpec { Annotations = new Annotations { Name = id } };
-        var service = new Service { Id = id, Spec = spec, Endpoint = new Endpoint() };
+        var service = new Service
+        {
+            Id = id,
+            Spec = spec,
+            Endpoint = new Endpoint(),
+        };
         service.Endpoint.VirtualIps.AddRange(
-            networks.Select(network => new Endpoint.Types.VirtualIP { NetworkId = network, Addr = AddressOf(network, id) }));
+            networks.Select(network => new Endpoint.Types.VirtualIP { NetworkId = network, Addr = AddressOf(network, id) })
+        );
         return service;
     }
 
     public static string AddressOf(string network, string id) => $"{id}-in-{network}/24";
 
-    private static NetworkAttachment Attachment(string network, string id) => new()
-    {
-        Network = new Network { Id = network },
-        Addresses = { AddressOf(network, id) },
-    };
+    private static NetworkAttachment Attachment(string network, string id) =>
+        new()
+        {
+            Network = new Network { Id = network },
+            Addresses = { AddressOf(network, id) },
+        };
 }

@@ -29,7 +29,9 @@ public sealed class NetworksSimulationTests
 
         world.Group.Until(() => world.Agents.All(static a => a.Arrivals.Count == changes));
         TimeSpan[] delays =
-            [.. world.Agents.SelectMany(agent => agent.Arrivals.Select(arrived => arrived.Value - written[arrived.Key])).Order()];
+        [
+            .. world.Agents.SelectMany(agent => agent.Arrivals.Select(arrived => arrived.Value - written[arrived.Key])).Order(),
+        ];
 
         Assert.Equal(nodes * changes, delays.Length);
         Assert.InRange(delays[delays.Length * 99 / 100], TimeSpan.Zero, TimeSpan.FromMilliseconds(100));

@@ -68,7 +68,8 @@ internal sealed class NetworksWorld
             "manager",
             "manager:4242",
             new SeededIdGenerator(_random.Fork()),
-            _random.NextUInt64());
+            _random.NextUInt64()
+        );
         var networks = new NetworksService(member.Writer, dispatcher, new NetworkStreamOptions(), member.Host.Create("networks"));
         dispatcher.Start();
         networks.Start();
@@ -79,7 +80,11 @@ internal sealed class NetworksWorld
     {
         SimulatedHost host = Group.Loop.AddHost($"agent{number}");
         var agent = new FollowingAgent(
-            IdOf(number), host, Group.Connector(host.Name, (ulong)(100 + number), host.Create("rpc")), firstManager: number);
+            IdOf(number),
+            host,
+            Group.Connector(host.Name, (ulong)(100 + number), host.Create("rpc")),
+            firstManager: number
+        );
         agent.Start();
         return agent;
     }

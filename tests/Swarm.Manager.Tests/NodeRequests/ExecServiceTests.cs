@@ -28,22 +28,25 @@ public sealed class ExecServiceTests
     [Fact]
     public void Start_NodeResponds_CopiesBothDirectionsAndTheExitCode()
     {
-        _node.Mailbox.Post(() => Serve(async call =>
-        {
-            string input = "";
-            await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
-            while (await call.ResponseStream.MoveNext(default) && call.ResponseStream.Current is { InputEnded: false } request)
+        _node.Mailbox.Post(() =>
+            Serve(async call =>
             {
-                input += request.Input.ToStringUtf8();
-            }
+                string input = "";
+                await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
+                while (await call.ResponseStream.MoveNext(default) && call.ResponseStream.Current is { InputEnded: false } request)
+                {
+                    input += request.Input.ToStringUtf8();
+                }
 
-            await RespondAsync(call, new ExecResponse { Output = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
-            await RespondAsync(call, new ExecResponse { ExitCode = 4 });
-        }));
+                await RespondAsync(call, new ExecResponse { Output = ByteString.CopyFromUtf8(input.ToUpperInvariant()) });
+                await RespondAsync(call, new ExecResponse { ExitCode = 4 });
+            })
+        );
 
         List<ExecResponse> responses = Run(
             new ExecRequest { Input = ByteString.CopyFromUtf8("a") },
-            new ExecRequest { Input = ByteString.CopyFromUtf8("b") });
+            new ExecRequest { Input = ByteString.CopyFromUtf8("b") }
+        );
 
         Assert.Equal(3, responses.Count);
         Assert.Equal(("AB", 4), (responses[1].Output.ToStringUtf8(), responses[2].ExitCode));
@@ -52,8 +55,9 @@ public sealed class ExecServiceTests
     [Fact]
     public void Start_NodeRejects_ReturnsTheReason()
     {
-        _node.Mailbox.Post(() => Serve(
-            static call => call.RequestStream.WriteAsync(new ServeExecRequest { Rejection = "command not found: sh" })));
+        _node.Mailbox.Post(() =>
+            Serve(static call => call.RequestStream.WriteAsync(new ServeExecRequest { Rejection = "command not found: sh" }))
+        );
 
         var e = Assert.Throws<RpcException>(() => Run());
 
@@ -63,11 +67,13 @@ public sealed class ExecServiceTests
     [Fact]
     public void Start_NodeDisconnects_ReturnsTheReason()
     {
-        _node.Mailbox.Post(() => Serve(async call =>
-        {
-            await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
-            await call.RequestStream.CompleteAsync();
-        }));
+        _node.Mailbox.Post(() =>
+            Serve(async call =>
+            {
+                await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
+                await call.RequestStream.CompleteAsync();
+            })
+        );
 
         var e = Assert.Throws<RpcException>(() => Run());
 
@@ -79,11 +85,13 @@ public sealed class ExecServiceTests
     public void Start_ClientDisconnects_EndsTheCallOfTheNode()
     {
         bool ended = false;
-        _node.Mailbox.Post(() => Serve(async call =>
-        {
-            await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
-            ended = !await call.ResponseStream.MoveNext(default);
-        }));
+        _node.Mailbox.Post(() =>
+            Serve(async call =>
+            {
+                await RespondAsync(call, new ExecResponse { Started = new ExecStarted() });
+                ended = !await call.ResponseStream.MoveNext(default);
+            })
+        );
         _world.Do(_world.Mailbox, async () =>
         {
             using AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call = new Exec.ExecClient(_world.Local.Invoker).Start();
@@ -103,15 +111,23 @@ public sealed class ExecServiceTests
         Cluster cluster = _world.State.All<Cluster>().Single();
         ClusterSpec spec = cluster.Spec.Clone();
         spec.Annotations.Labels[WorkerClients.Label] = workerClients;
-        _world.Ask(async () => await _world.Control.UpdateClusterAsync(
-            new UpdateClusterRequest { ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec }));
+        _world.Ask(async () =>
+            await _world.Control.UpdateClusterAsync(
+                new UpdateClusterRequest
+                {
+                    ClusterId = cluster.Id,
+                    ClusterVersion = cluster.Meta.Version,
+                    Spec = spec,
+                }
+            )
+        );
 
         var e = Assert.Throws<RpcException>(() => _world.Do(_node.Mailbox, async () =>
-        {
-            await using IRpcConnection connection = _node.Connect();
-            using AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call = new Exec.ExecClient(connection.Invoker).Start();
-            await call.ResponseStream.MoveNext(default);
-        }));
+            {
+                await using IRpcConnection connection = _node.Connect();
+                using AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call = new Exec.ExecClient(connection.Invoker).Start();
+                await call.ResponseStream.MoveNext(default);
+            }));
 
         Assert.Equal(StatusCode.PermissionDenied, e.StatusCode);
         Assert.Contains("swarmctl client create", e.Status.Detail, StringComparison.Ordinal);
@@ -120,26 +136,31 @@ public sealed class ExecServiceTests
     private static Task RespondAsync(AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call, ExecResponse response) =>
         call.RequestStream.WriteAsync(new ServeExecRequest { Response = response });
 
-    private ExecRequest Request() => new() { Start = new ExecStart { TaskId = _task.Id, Command = { "sh" } } };
+    private ExecRequest Request() =>
+        new()
+        {
+            Start = new ExecStart { TaskId = _task.Id, Command = { "sh" } },
+        };
 
     // Runs a program for a client on the manager. The end of the requests is the end of the input.
-    private List<ExecResponse> Run(params ExecRequest[] input) => _world.Ask(async () =>
-    {
-        var responses = new List<ExecResponse>();
-        using AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call = new Exec.ExecClient(_world.Local.Invoker).Start();
-        foreach (ExecRequest request in input.Prepend(Request()))
+    private List<ExecResponse> Run(params ExecRequest[] input) =>
+        _world.Ask(async () =>
         {
-            await call.RequestStream.WriteAsync(request);
-        }
+            var responses = new List<ExecResponse>();
+            using AsyncDuplexStreamingCall<ExecRequest, ExecResponse> call = new Exec.ExecClient(_world.Local.Invoker).Start();
+            foreach (ExecRequest request in input.Prepend(Request()))
+            {
+                await call.RequestStream.WriteAsync(request);
+            }
 
-        await call.RequestStream.CompleteAsync();
-        while (await call.ResponseStream.MoveNext(default))
-        {
-            responses.Add(call.ResponseStream.Current);
-        }
+            await call.RequestStream.CompleteAsync();
+            while (await call.ResponseStream.MoveNext(default))
+            {
+                responses.Add(call.ResponseStream.Current);
+            }
 
-        return responses;
-    });
+            return responses;
+        });
 
     // Receives one request as a node does, and connects its program.
     private async void Serve(Func<AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest>, Task> serve)

@@ -94,15 +94,44 @@ public sealed class NodeRequestsCoreTests
         Assert.Equal(0, _core.ExecCount);
     }
 
-    public static TheoryData<ExecStart, string> InvalidRequests => new()
-    {
-        { new ExecStart { TaskId = "t1" }, "name a program" },
-        { new ExecStart { TaskId = "t1", Command = { "" } }, "name a program" },
-        { new ExecStart { TaskId = "t1", Command = { "sh", "a\0b" } }, "NUL character" },
-        { new ExecStart { TaskId = "t1", Command = { "sh" }, Env = { "A" } }, "NAME=VALUE" },
-        { new ExecStart { TaskId = "t1", Command = { "sh", new string('x', 300_000) } }, "the maximum is 256 KiB" },
-        { new ExecStart { TaskId = "t1", Command = { "sh" }, TerminalSize = new TerminalSize { Rows = 70_000 } }, "at most 65535" },
-    };
+    public static TheoryData<ExecStart, string> InvalidRequests =>
+        new()
+        {
+            {
+                new ExecStart { TaskId = "t1" },
+                "name a program"
+            },
+            {
+                new ExecStart { TaskId = "t1", Command = { "" } },
+                "name a program"
+            },
+            {
+                new ExecStart { TaskId = "t1", Command = { "sh", "a\0b" } },
+                "NUL character"
+            },
+            {
+                new ExecStart
+                {
+                    TaskId = "t1",
+                    Command = { "sh" },
+                    Env = { "A" },
+                },
+                "NAME=VALUE"
+            },
+            {
+                new ExecStart { TaskId = "t1", Command = { "sh", new string('x', 300_000) } },
+                "the maximum is 256 KiB"
+            },
+            {
+                new ExecStart
+                {
+                    TaskId = "t1",
+                    Command = { "sh" },
+                    TerminalSize = new TerminalSize { Rows = 70_000 },
+                },
+                "at most 65535"
+            },
+        };
 
     [Theory]
     [MemberData(nameof(InvalidRequests))]
@@ -180,8 +209,10 @@ public sealed class NodeRequestsCoreTests
         Report("n2", "t2", 7);
 
         UsageReport report = Assert.Single(Reports()).Message;
-        Assert.Equal([("t1", "n1", "service", 5L), ("t2", "n2", "service", 7L)],
-            report.Tasks.Select(static t => (t.TaskId, t.NodeId, t.ServiceId, t.MemoryBytes)));
+        Assert.Equal(
+            [("t1", "n1", "service", 5L), ("t2", "n2", "service", 7L)],
+            report.Tasks.Select(static t => (t.TaskId, t.NodeId, t.ServiceId, t.MemoryBytes))
+        );
         Wait(_options.UsageInterval);
         Assert.Equal(2, Reports().Count);
     }

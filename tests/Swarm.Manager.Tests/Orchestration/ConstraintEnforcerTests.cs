@@ -58,8 +58,13 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     {
         string id = StartZoned();
         string task = _world.MustRunIn(id, 1).Id;
-        _world.ChangeNode("n1", static n => n.WithSpec(n.Spec.WithAnnotations(n.Spec.Annotations.WithLabels(
-            new Dictionary<string, string>(StringComparer.Ordinal) { ["zone"] = "a", ["rack"] = "7" }))));
+        _world.ChangeNode("n1", static n =>
+            n.WithSpec(
+                n.Spec.WithAnnotations(
+                    n.Spec.Annotations.WithLabels(new Dictionary<string, string>(StringComparer.Ordinal) { ["zone"] = "a", ["rack"] = "7" })
+                )
+            )
+        );
         _world.Advance(10);
 
         Assert.Equal(task, Assert.Single(_world.Running(id)).Id);
@@ -89,8 +94,9 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         string second = CreateReserved("second");
         _world.Advance(1);
         _world.AddNode("n2");
-        _world.ChangeNode("n1", static n => n.WithDescription(n.Description.WithResources(
-            new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 4L << 30 })));
+        _world.ChangeNode("n1", static n =>
+            n.WithDescription(n.Description.WithResources(new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 4L << 30 }))
+        );
         _world.Advance(10);
 
         Assert.Equal("n1", Assert.Single(_world.Running(first)).NodeId);
@@ -105,7 +111,10 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         _world.AddNode("n2");
 
         string first = Wait(id, "n1");
-        Assert.Equal((TaskState.Rejected, "assigned node cannot start the task now"), (_world.Get(first).ObservedState(), _world.Get(first).Status.Err));
+        Assert.Equal(
+            (TaskState.Rejected, "assigned node cannot start the task now"),
+            (_world.Get(first).ObservedState(), _world.Get(first).Status.Err)
+        );
         string second = Wait(id, "n2");
         Assert.Equal(TaskState.Assigned, _world.Get(second).ObservedState());
         _world.Advance(10);
@@ -120,11 +129,18 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     [InlineData(Condition.Any, 5, Availability.Pause)]
     public void NodeCannotStartTheTask_NoReplacementIsPossible_TaskWaits(Condition restart, long history, Availability other)
     {
-        _world.Do(tx => tx.Update(tx.Get<Cluster>(World.Cluster)!.WithSpec(new ClusterSpec
-        {
-            Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
-            Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = history },
-        })));
+        _world.Do(tx =>
+            tx.Update(
+                tx.Get<Cluster>(World.Cluster)!
+                    .WithSpec(
+                        new ClusterSpec
+                        {
+                            Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
+                            Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = history },
+                        }
+                    )
+            )
+        );
         _world.AddNode("n1");
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Restart(restart, delay: 5, attempts: 0)));
         _world.AddNode("n2");
@@ -140,8 +156,9 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         Assert.Equal((node, TaskState.Assigned), (task.NodeId, task.ObservedState()));
         _world.Do(tx => tx.Update(task.WithStatus(task.Status.WithErr("waiting: disk is full"))));
         Assert.Equal(task.Id, _world.MustRunIn(id, 1).Id); // The scheduler would choose the same node again.
-        _world.ChangeNode(node, static n => n.WithDescription(n.Description.WithEngine(
-            new EngineDescription { Labels = { [NodeProblems.Label] = "disk is full" } })));
+        _world.ChangeNode(node, static n =>
+            n.WithDescription(n.Description.WithEngine(new EngineDescription { Labels = { [NodeProblems.Label] = "disk is full" } }))
+        );
         return task.Id;
     }
 
@@ -150,15 +167,19 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         _world.AddNodes(2);
         _world.SetLabel("n1", "zone", "a");
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
-        {
-            s.Constrain("node.labels.zone==a");
-            s.Restart(Condition.Any, delay: 5, attempts: 1);
-        }));
+            {
+                s.Constrain("node.labels.zone==a");
+                s.Restart(Condition.Any, delay: 5, attempts: 1);
+            }));
         _world.RunAgents();
         Assert.Equal("n1", Assert.Single(_world.Running(id)).NodeId);
         return id;
     }
 
-    private string CreateReserved(string name) => _world.CreateService(TestSpecs.Replicated(name, 1, static s =>
-        s.Task.Resources = new ResourceRequirements { Reservations = new Resources { MemoryBytes = 3L << 30 } }));
+    private string CreateReserved(string name) =>
+        _world.CreateService(
+            TestSpecs.Replicated(name, 1, static s =>
+                s.Task.Resources = new ResourceRequirements { Reservations = new Resources { MemoryBytes = 3L << 30 } }
+            )
+        );
 }

@@ -16,12 +16,17 @@ public sealed class CostTests
 
     // The other limits are about 1.5 times the measured costs.
     [Fact]
-    public void NewTask_UntilItHasANode_AllocatesLittle() => AssertLinear(5_000, static c => c.Bytes, static tasks =>
-    {
-        using var world = new CostWorld(countReads: false);
-        world.CreateService("warm-up", Few);
-        return world.CreateService("web", tasks);
-    });
+    public void NewTask_UntilItHasANode_AllocatesLittle() =>
+        AssertLinear(
+            5_000,
+            static c => c.Bytes,
+            static tasks =>
+            {
+                using var world = new CostWorld(countReads: false);
+                world.CreateService("warm-up", Few);
+                return world.CreateService("web", tasks);
+            }
+        );
 
     [Fact]
     public void NewTask_UntilItHasANode_NeedsFewReadsAndIsLoggedOnce()
@@ -39,11 +44,16 @@ public sealed class CostTests
     }
 
     [Fact]
-    public void UpdatedService_EachTask_AllocatesLittle() => AssertLinear(17_000, static c => c.Bytes, static tasks =>
-    {
-        using CostWorld world = StartService(tasks, countReads: false);
-        return world.UpdateService("web", static s => s.WithImage("web:2"));
-    });
+    public void UpdatedService_EachTask_AllocatesLittle() =>
+        AssertLinear(
+            17_000,
+            static c => c.Bytes,
+            static tasks =>
+            {
+                using CostWorld world = StartService(tasks, countReads: false);
+                return world.UpdateService("web", static s => s.WithImage("web:2"));
+            }
+        );
 
     [Theory]
     [InlineData(false)]
@@ -53,9 +63,11 @@ public sealed class CostTests
         Costs Update(int tasks)
         {
             using CostWorld world = StartService(tasks, countReads: true);
-            return world.UpdateService("web", s => otherRequirements
-                ? s.WithTask(s.Task.WithResources(new ResourceRequirements { Reservations = new Resources { MemoryBytes = 1 } }))
-                : s.WithImage("web:2"));
+            return world.UpdateService("web", s =>
+                otherRequirements
+                    ? s.WithTask(s.Task.WithResources(new ResourceRequirements { Reservations = new Resources { MemoryBytes = 1 } }))
+                    : s.WithImage("web:2")
+            );
         }
 
         (Costs few, Costs many) = (Update(Few), Update(Many));
@@ -65,11 +77,16 @@ public sealed class CostTests
     }
 
     [Fact]
-    public void RemovedService_EachTask_AllocatesLittle() => AssertLinear(4_500, static c => c.Bytes, static tasks =>
-    {
-        using CostWorld world = StartService(tasks, countReads: false);
-        return RemoveService(world);
-    });
+    public void RemovedService_EachTask_AllocatesLittle() =>
+        AssertLinear(
+            4_500,
+            static c => c.Bytes,
+            static tasks =>
+            {
+                using CostWorld world = StartService(tasks, countReads: false);
+                return RemoveService(world);
+            }
+        );
 
     [Fact]
     public void RemovedService_EachTask_NeedsFewReadsAndActions()

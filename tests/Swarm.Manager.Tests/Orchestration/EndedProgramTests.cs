@@ -16,11 +16,15 @@ public sealed class EndedProgramTests
     public async Task ProgramEnds_OnlyTasksInsideItAreReplaced_WithoutADelay(string runtime, string expectedNode)
     {
         await using var world = new World();
-        void Describe(Api.Objects.Node node) => node.Description.Engine = new EngineDescription
-        {
-            EngineVersion = "1",
-            Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = runtime } },
-        };
+        void Describe(Api.Objects.Node node) =>
+            node.Description.Engine = new EngineDescription
+            {
+                EngineVersion = "1",
+                Plugins =
+                {
+                    new PluginDescription { Type = RuntimeNames.PluginType, Name = runtime },
+                },
+            };
         ServiceSpec spec = TestSpecs.Replicated("web", 1);
         spec.Task = runtime == RuntimeNames.Docker ? spec.Task : new TaskSpec { Generic = new GenericRuntimeSpec { Kind = runtime } };
         world.AddNode("n1", Describe);
@@ -29,7 +33,9 @@ public sealed class EndedProgramTests
         world.AddNode("n2", Describe);
 
         world.TakeDown("n1", NodeState.Disconnected);
-        world.ChangeNode("n1", static n => n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = NodeShutdown.EndedMessage }));
+        world.ChangeNode("n1", static n =>
+            n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = NodeShutdown.EndedMessage })
+        );
         world.RunAgents();
 
         Assert.Equal(expectedNode, Assert.Single(world.Running(id)).NodeId);

@@ -34,21 +34,25 @@ public sealed class EndingTasksTests : IAsyncDisposable
             _world.UpdateService(Web, s => s.WithImage(image));
             _world.Advance(40);
 
-            Assert.Equal(Enumerable.Repeat(replicas / nodes, nodes), _world.Running(Web).CountBy(static t => t.NodeId).Select(static n => n.Value));
+            Assert.Equal(
+                Enumerable.Repeat(replicas / nodes, nodes),
+                _world.Running(Web).CountBy(static t => t.NodeId).Select(static n => n.Value)
+            );
             Assert.All(_world.Running(Web), t => Assert.Equal(image, t.Spec.Container.Image));
         }
     }
 
     [Fact]
-    public Task LeaderIsKilledAfterEachEntry_TheTwoTasksStayOnTwoNodes() => new LeaderKills
-    {
-        Before = static world =>
+    public Task LeaderIsKilledAfterEachEntry_TheTwoTasksStayOnTwoNodes() =>
+        new LeaderKills
         {
-            world.AddNodes(2);
-            Start(world, 2);
-        },
-        Command = static world => world.UpdateService(Web, static s => s.WithImage("web:2")),
-    }.RunAsync(static (world, where) => Assert.True(world.Running(Web).DistinctBy(static t => t.NodeId).Count() == 2, where));
+            Before = static world =>
+            {
+                world.AddNodes(2);
+                Start(world, 2);
+            },
+            Command = static world => world.UpdateService(Web, static s => s.WithImage("web:2")),
+        }.RunAsync(static (world, where) => Assert.True(world.Running(Web).DistinctBy(static t => t.NodeId).Count() == 2, where));
 
     [Theory]
     [InlineData(false)]
@@ -89,10 +93,12 @@ public sealed class EndingTasksTests : IAsyncDisposable
     {
         await using var world = new World(writer: new StoreWriterOptions { MaxWritesPerController = 1 });
         world.AddNode("a1", static n => n.Spec.Annotations.Labels["zone"] = "a");
-        Start(world, 4, static s => s.Task.Placement = new Placement
-        {
-            Preferences = { new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } } },
-        });
+        Start(world, 4, static s =>
+            s.Task.Placement = new Placement
+            {
+                Preferences = { new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } } },
+            }
+        );
         world.AddNode("a2", static n => n.Spec.Annotations.Labels["zone"] = "a");
         world.AddNode("b1", static n => n.Spec.Annotations.Labels["zone"] = "b");
 
@@ -106,10 +112,10 @@ public sealed class EndingTasksTests : IAsyncDisposable
     private static void Start(World world, int replicas, Action<ServiceSpec>? change = null)
     {
         world.CreateService(TestSpecs.Replicated("web", (ulong)replicas, s =>
-        {
-            s.Update = new UpdateConfig { Parallelism = 1, Order = UpdateConfig.Types.UpdateOrder.StartFirst };
-            change?.Invoke(s);
-        }));
+            {
+                s.Update = new UpdateConfig { Parallelism = 1, Order = UpdateConfig.Types.UpdateOrder.StartFirst };
+                change?.Invoke(s);
+            }));
         world.RunAgents();
     }
 }

@@ -76,7 +76,8 @@ public sealed class FlatCostTests
         using var c = new LargeCluster(nodes: 200);
         c.Step("a task waits", Create("waiting", TestSpecs.Replicated("waiting", 1, static s => s.Constrain("node.labels.zone==none"))));
         c.Step("a node is paused", static tx =>
-            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Pause))));
+            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Pause)))
+        );
 
         Assert.Contains("on 199 nodes", Assert.Single(c.State.TasksByService("waiting")).Status.Err, StringComparison.Ordinal);
     }
@@ -91,28 +92,39 @@ public sealed class FlatCostTests
         c.Step("a node opens its streams", () => c.OpenStreams(Late));
         c.Step("a node reports a task that stops", () => c.Networks.SetStopping("n0000001", ["t0000001"], c.Now));
         c.Step("a Docker Engine looks for others", () =>
-            Assert.Equal(IntroductionResult.Accepted, c.Introduction.Open(IPAddress.Parse("10.0.0.1"), out _)));
+            Assert.Equal(IntroductionResult.Accepted, c.Introduction.Open(IPAddress.Parse("10.0.0.1"), out _))
+        );
         c.Step("a node gets the name of another node", Report(Late, NodeState.Ready, c.Describe("n0000007")));
         Assert.NotEmpty(c.State.Get<Node>(Late)!.GetHostnameProblem());
         c.Step("a node gets a free name", Report(Late, NodeState.Ready, c.Describe("free")));
         c.Step("a node goes DOWN", Report("n0000002", NodeState.Down));
         c.Step("a node returns", Report("n0000002", NodeState.Ready, c.Describe("n0000002")));
         c.Step("a node is drained", static tx =>
-            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Drain))));
+            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Drain)))
+        );
         c.Step("a node is removed", tx => NodeCommands.Remove(tx, tx.Get<Node>("n0000004")!, force: true, c.Issuer, []));
         c.Step("a task of a large service fails", static tx =>
-            Change<ClusterTask>(tx, "t0000005", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now })));
+            Change<ClusterTask>(tx, "t0000005", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now }))
+        );
         Assert.All<ulong>([3, 4, 5, 6], slot =>
-            Assert.Single(c.State.TasksBySlot("large", slot), t => t.NodeId.Length > 0 && t.DesiredState == TaskState.Running));
+            Assert.Single(c.State.TasksBySlot("large", slot), t => t.NodeId.Length > 0 && t.DesiredState == TaskState.Running)
+        );
         Assert.Equal(2, c.State.TasksBySlot("large", 6).Count());
 
         c.Step("a secret is created", static tx => tx.Create(TestObjects.Secret("secret")));
-        ServiceSpec spec = TestSpecs.Replicated("small", 1, static s => s.Task.Container.Secrets.Add(new SecretReference { SecretId = "secret" }));
+        ServiceSpec spec = TestSpecs.Replicated("small", 1, static s =>
+            s.Task.Container.Secrets.Add(new SecretReference { SecretId = "secret" })
+        );
         c.Step("a service is created", Create("small", spec));
-        c.Step("a secret changes", static tx => Change<Secret>(tx, "secret", static s => s.WithSpec(TestObjects.Secret("secret", size: 4).Spec)));
+        c.Step("a secret changes", static tx =>
+            Change<Secret>(tx, "secret", static s => s.WithSpec(TestObjects.Secret("secret", size: 4).Spec))
+        );
         c.Step("a service is updated", tx =>
-            Change<Service>(tx, "small", s => s.WithSpec(spec.WithImage("web:2")).WithSpecVersion(new ObjectVersion { Index = 2 })));
-        Assert.Single(c.State.TasksByService("small"), static t => t.Spec.Container.Image == "web:2" && t.ObservedState() == TaskState.Running);
+            Change<Service>(tx, "small", s => s.WithSpec(spec.WithImage("web:2")).WithSpecVersion(new ObjectVersion { Index = 2 }))
+        );
+        Assert.Single(c.State.TasksByService("small"), static t =>
+            t.Spec.Container.Image == "web:2" && t.ObservedState() == TaskState.Running
+        );
         c.Step("a service is removed", static tx => tx.Remove<Service>("small"));
         Assert.Empty(c.State.TasksByService("small"));
         c.Step("time passes", static () => { });
@@ -123,14 +135,20 @@ public sealed class FlatCostTests
 
         // The first decision lists the nodes that have not reported their connections.
         const string FirstDecision = "a service starts to scale";
-        c.Step(FirstDecision, Create("scaled", TestSpecs.Replicated("scaled", 0, static s => s.Annotations.Labels[ScalingSettings.ReplicasLabel] = "0..1")));
+        c.Step(
+            FirstDecision,
+            Create("scaled", TestSpecs.Replicated("scaled", 0, static s => s.Annotations.Labels[ScalingSettings.ReplicasLabel] = "0..1"))
+        );
         c.Steps.Remove(FirstDecision);
         c.Step("a node goes DOWN while a service scales to zero", Report("n0000008", NodeState.Down));
 
         c.Step("a manager is not reachable", () => c.SetLastManager(Reachability.Unreachable));
         c.Step("a manager goes DOWN", Report("manager2", NodeState.Down));
-        c.Step("a node in another zone appears while a manager is away", static tx => Change<Node>(
-            tx, "n0000011", static n => n.WithSpec(n.Spec.WithAnnotations(new Annotations { Labels = { ["zone"] = "other" } }))));
+        c.Step("a node in another zone appears while a manager is away", static tx =>
+            Change<Node>(tx, "n0000011", static n =>
+                n.WithSpec(n.Spec.WithAnnotations(new Annotations { Labels = { ["zone"] = "other" } }))
+            )
+        );
         c.Step("a manager returns, and a node waits to replace a manager", () => c.SetLastManager(Reachability.Reachable));
         Assert.NotNull(c.Keeper.NextTimer);
         return c.Steps;
@@ -147,22 +165,39 @@ public sealed class FlatCostTests
         Assert.Equal("10.7.7.1", c.State.Get<Node>(Own)!.Status.Addr);
         c.Step("a node sends a heartbeat", () => core.OnHeartbeat(Own, session, c.Now));
         c.Step("a node reports a status", () => core.OnStatuses(
-            1, Own, session, [new() { TaskId = "t0000009", Status = new ClusterTaskStatus { State = TaskState.Running, Message = "new" } }], c.Now));
+                1,
+                Own,
+                session,
+                [
+                    new()
+                    {
+                        TaskId = "t0000009",
+                        Status = new ClusterTaskStatus { State = TaskState.Running, Message = "new" },
+                    },
+                ],
+                c.Now
+            ));
         Assert.Equal("new", c.State.Get<ClusterTask>("t0000009")!.Status.Message);
 
         long link = c.NextStream();
         var change = new ServedNodeChange
         {
-            NodeId = Moved, Phase = ServedNodeChange.Types.Phase.Connected, IsNew = true,
+            NodeId = Moved,
+            Phase = ServedNodeChange.Types.Phase.Connected,
+            IsNew = true,
             Status = new NodeStatus { State = NodeState.Ready, Addr = "10.7.7.2" },
         };
         c.Step("a follower opens its link", () => core.OpenLink(link, "manager1", c.Now));
-        c.Step("a follower reports a node", () => core.OnReport(link, new ServedNodeChanges { Changes = { change } }, c.State.Index, c.Now));
+        c.Step("a follower reports a node", () =>
+            core.OnReport(link, new ServedNodeChanges { Changes = { change } }, c.State.Index, c.Now)
+        );
         Assert.Equal("10.7.7.2", c.State.Get<Node>(Moved)!.Status.Addr);
         c.Step("a follower reports nothing", () => core.OnReport(link, new ServedNodeChanges(), c.State.Index, c.Now));
 
         // Only this node gets the short period. Periods grow with the cluster, but this timer expires in the first second for all sizes.
-        c.Step("the heartbeat period changes", static tx => Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1))));
+        c.Step("the heartbeat period changes", static tx =>
+            Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1)))
+        );
         c.Step("the timer for the heartbeats of a node expires", () => core.OnHeartbeat(Own, session, c.Now));
         Assert.Equal((NodeState.Down, 1), (c.State.Get<Node>(Own)!.Status.State, core.LostNodes));
     }
@@ -171,7 +206,15 @@ public sealed class FlatCostTests
         cluster.WithSpec(cluster.Spec.WithDispatcher(new DispatcherConfig { HeartbeatPeriod = Duration.FromTimeSpan(period) }));
 
     private static Action<IStoreTransaction> Create(string id, ServiceSpec spec) =>
-        tx => tx.Create(new Service { Id = id, SpecVersion = new ObjectVersion { Index = 1 }, Spec = spec });
+        tx =>
+            tx.Create(
+                new Service
+                {
+                    Id = id,
+                    SpecVersion = new ObjectVersion { Index = 1 },
+                    Spec = spec,
+                }
+            );
 
     private static Action<IStoreTransaction> Report(string id, NodeState state, NodeDescription? description = null) =>
         new DispatcherCommand.WriteNodes([new DispatcherCommand.NodeWrite(id, state, "", null, description)]).Apply;
@@ -192,7 +235,10 @@ public sealed class FlatCostTests
 
         private readonly FakeTimeProvider _time = new();
         private readonly ReadCounter _reads = new();
-        private readonly EngineDescription _engine = new() { Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" } };
+        private readonly EngineDescription _engine = new()
+        {
+            Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" },
+        };
         private readonly NodeRequestsCore _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
         private readonly LogBrokerCore _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
         private readonly RootRotationCore _roots;
@@ -211,7 +257,13 @@ public sealed class FlatCostTests
             _log = new LocalProposer(_mailbox, 1);
             IReadOnlyList<Func<IController>> controllers = [.. OrchestrationControllers.Default().Select(CountReads)];
             _writer = new StoreWriter(
-                new StoreWriterOptions(), _log, controllers, _mailbox, seed: 1, start: StoreView.FromObjects(1, CreateObjects(nodes)));
+                new StoreWriterOptions(),
+                _log,
+                controllers,
+                _mailbox,
+                seed: 1,
+                start: StoreView.FromObjects(1, CreateObjects(nodes))
+            );
             _writer.Start();
             _mailbox.Pump();
             _changes = _writer.Feed.Subscribe(int.MaxValue);
@@ -222,7 +274,15 @@ public sealed class FlatCostTests
             _roots = new RootRotationCore(new CaOptions(), Issuer);
             _cores =
             [
-                Dispatcher, Networks, _requests, _logs, _roots, Keeper, new RoleCore(TimeSpan.FromSeconds(1)), new VolumesCore(), new ScalingCore(Read),
+                Dispatcher,
+                Networks,
+                _requests,
+                _logs,
+                _roots,
+                Keeper,
+                new RoleCore(TimeSpan.FromSeconds(1)),
+                new VolumesCore(),
+                new ScalingCore(Read),
             ];
             Array.ForEach(_cores, core => core.StartLeading(Read(), Now));
             Introduction.Reset(State.All<Node>());
@@ -243,7 +303,8 @@ public sealed class FlatCostTests
 
         public ManagerKeeperCore Keeper { get; } = new(wanted: 3, Manager);
 
-        public DispatcherCore Dispatcher { get; } = new(new DispatcherOptions(), Manager, new SeededRandom(4), new SeededIdGenerator(new SeededRandom(5)));
+        public DispatcherCore Dispatcher { get; } =
+            new(new DispatcherOptions(), Manager, new SeededRandom(4), new SeededIdGenerator(new SeededRandom(5)));
 
         public WorkerIntroduction Introduction { get; } = new(new WorkerIntroductionOptions(), seed: 1);
 
@@ -275,8 +336,15 @@ public sealed class FlatCostTests
 
         public long NextStream() => ++_streams;
 
-        public void SetLastManager(Reachability last) => Keeper.OnMembers(
-            [.. Enumerable.Range(0, 3).Select(i => new ManagerMember($"manager{i}", $"10.8.8.{i}:4242", i == 0, i == 2 ? last : Reachability.Reachable))], Now);
+        public void SetLastManager(Reachability last) =>
+            Keeper.OnMembers(
+                [
+                    .. Enumerable
+                        .Range(0, 3)
+                        .Select(i => new ManagerMember($"manager{i}", $"10.8.8.{i}:4242", i == 0, i == 2 ? last : Reachability.Reachable)),
+                ],
+                Now
+            );
 
         /// <summary>Opens a session and its stream of assignments, and returns its id.</summary>
         public string OpenSession(string nodeId, string address)
@@ -309,31 +377,56 @@ public sealed class FlatCostTests
         private IEnumerable<IStoreObject> CreateObjects(int nodes)
         {
             var version = new ObjectVersion { Index = 1 };
-            var meta = new Meta { Version = version, CreatedAt = Timestamp.FromDateTimeOffset(Now), UpdatedAt = Timestamp.FromDateTimeOffset(Now) };
+            var meta = new Meta
+            {
+                Version = version,
+                CreatedAt = Timestamp.FromDateTimeOffset(Now),
+                UpdatedAt = Timestamp.FromDateTimeOffset(Now),
+            };
             var root = new RootCA
             {
-                CaCert = Issuer.CreateRoot(Now).CertificatePem, RootRotation = new RootRotation { CaCert = Issuer.CreateRoot(Now).CertificatePem },
+                CaCert = Issuer.CreateRoot(Now).CertificatePem,
+                RootRotation = new RootRotation { CaCert = Issuer.CreateRoot(Now).CertificatePem },
             };
             yield return WithPeriod(TestObjects.Cluster(), TimeSpan.FromHours(1)).WithRootCa(root).WithMeta(meta);
 
             ServiceSpec spec = TestSpecs.Replicated("large", (ulong)nodes);
-            yield return new Service { Id = "large", Meta = meta, Spec = spec, SpecVersion = version };
+            yield return new Service
+            {
+                Id = "large",
+                Meta = meta,
+                Spec = spec,
+                SpecVersion = version,
+            };
 
             var tls = new NodeTLSInfo { TrustRoot = root.CaCert };
             var certificate = new Certificate();
             var worker = new NodeSpec();
             var running = new ClusterTaskStatus { State = TaskState.Running, Timestamp = meta.CreatedAt };
-            Node CreateNode(string id, string address, NodeSpec nodeSpec) => new()
-            {
-                Id = id, Meta = meta, Spec = nodeSpec, Role = nodeSpec.DesiredRole, Certificate = certificate,
-                Description = new NodeDescription { Hostname = id, Engine = _engine, TlsInfo = tls },
-                Status = new NodeStatus { State = NodeState.Ready, Addr = address },
-            };
+            Node CreateNode(string id, string address, NodeSpec nodeSpec) =>
+                new()
+                {
+                    Id = id,
+                    Meta = meta,
+                    Spec = nodeSpec,
+                    Role = nodeSpec.DesiredRole,
+                    Certificate = certificate,
+                    Description = new NodeDescription
+                    {
+                        Hostname = id,
+                        Engine = _engine,
+                        TlsInfo = tls,
+                    },
+                    Status = new NodeStatus { State = NodeState.Ready, Addr = address },
+                };
 
             for (int i = 0; i < 3; i++)
             {
                 yield return CreateNode(
-                    $"manager{i}", $"10.8.8.{i}", new NodeSpec { DesiredRole = NodeRole.Manager, Availability = NodeSpec.Types.Availability.Pause });
+                    $"manager{i}",
+                    $"10.8.8.{i}",
+                    new NodeSpec { DesiredRole = NodeRole.Manager, Availability = NodeSpec.Types.Availability.Pause }
+                );
             }
 
             for (int i = 0; i < nodes; i++)
@@ -342,8 +435,16 @@ public sealed class FlatCostTests
                 yield return node;
                 yield return new ClusterTask
                 {
-                    Id = $"t{i:D7}", Meta = meta, ServiceId = "large", Slot = (ulong)i + 1, NodeId = node.Id, Spec = spec.Task, SpecVersion = version,
-                    ServiceAnnotations = spec.Annotations, DesiredState = TaskState.Running, Status = running,
+                    Id = $"t{i:D7}",
+                    Meta = meta,
+                    ServiceId = "large",
+                    Slot = (ulong)i + 1,
+                    NodeId = node.Id,
+                    Spec = spec.Task,
+                    SpecVersion = version,
+                    ServiceAnnotations = spec.Annotations,
+                    DesiredState = TaskState.Running,
+                    Status = running,
                 };
             }
         }

@@ -67,17 +67,20 @@ public sealed class GlobalJobTests : IAsyncDisposable
     }
 
     [Fact]
-    public Task Leader_IsKilledDuringARun_NextLeaderRunsEachTaskOnce() => new LeaderKills
-    {
-        Agents = static world => world.OnRun = static _ => TaskState.Complete,
-        Before = static world => world.AddNodes(4),
-        Command = static world => world.CreateService(TestSpecs.GlobalJob("scan")),
-    }.RunAsync(static (world, where) =>
-    {
-        List<ClusterTask> tasks = world.Tasks("svc-scan");
-        Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 nodes");
-        Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
-    });
+    public Task Leader_IsKilledDuringARun_NextLeaderRunsEachTaskOnce() =>
+        new LeaderKills
+        {
+            Agents = static world => world.OnRun = static _ => TaskState.Complete,
+            Before = static world => world.AddNodes(4),
+            Command = static world => world.CreateService(TestSpecs.GlobalJob("scan")),
+        }.RunAsync(
+            static (world, where) =>
+            {
+                List<ClusterTask> tasks = world.Tasks("svc-scan");
+                Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 nodes");
+                Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
+            }
+        );
 
     private ClusterTask On(string id, string node) => Assert.Single(_world.Tasks(id), t => t.NodeId == node);
 

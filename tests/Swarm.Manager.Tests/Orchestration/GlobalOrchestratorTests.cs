@@ -27,9 +27,9 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Global("agent"));
         List<ClusterTask> tasks = _world.Tasks(id);
         Assert.Equal(["n1", "n2", "n3"], tasks.Select(static t => t.NodeId));
-        Assert.All(
-            tasks,
-            static t => Assert.Equal((0UL, TaskState.Assigned, TaskState.Running), (t.Slot, t.ObservedState(), t.DesiredState)));
+        Assert.All(tasks, static t =>
+            Assert.Equal((0UL, TaskState.Assigned, TaskState.Running), (t.Slot, t.ObservedState(), t.DesiredState))
+        );
     }
 
     [Fact]
@@ -164,8 +164,9 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
         _world.RunAgents();
         List<string> old = [.. _world.Running(id).Select(static t => t.Id)];
 
-        _world.UpdateService(id, static s => s.WithTask(
-            s.WithImage("web:2").Task.WithPlacement(new Placement { Constraints = { Needs("2.0.0") } })));
+        _world.UpdateService(id, static s =>
+            s.WithTask(s.WithImage("web:2").Task.WithPlacement(new Placement { Constraints = { Needs("2.0.0") } }))
+        );
         _world.SetLabel("n2", "disk", "ssd");
         _world.Advance(100);
         Assert.Equal(old, _world.MustRun(id).Select(static t => t.Id));
@@ -200,8 +201,6 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
 
     private static string Needs(string version) => $"engine.labels.{ProgramLabels.ServicePrefix}agent == {version}";
 
-    private static NodeDescription Program(string version) => new()
-    {
-        Engine = new EngineDescription { Labels = { [ProgramLabels.ServicePrefix + "agent"] = version } },
-    };
+    private static NodeDescription Program(string version) =>
+        new() { Engine = new EngineDescription { Labels = { [ProgramLabels.ServicePrefix + "agent"] = version } } };
 }

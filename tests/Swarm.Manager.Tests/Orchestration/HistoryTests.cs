@@ -32,10 +32,16 @@ public sealed class HistoryTests
     {
         for (ulong seed = 1; seed <= 30; seed++)
         {
-            await using var world = new World(writer: new StoreWriterOptions
-            {
-                MaxWritesPerController = 2, MaxEntryBytes = 4096, MaxEntriesInFlight = 2, DetectMutation = true, VerifyEntries = true,
-            });
+            await using var world = new World(
+                writer: new StoreWriterOptions
+                {
+                    MaxWritesPerController = 2,
+                    MaxEntryBytes = 4096,
+                    MaxEntriesInFlight = 2,
+                    DetectMutation = true,
+                    VerifyEntries = true,
+                }
+            );
             Play(world, seed, checkCounts: true);
         }
     }
@@ -71,15 +77,19 @@ public sealed class HistoryTests
         Order order = random.Next(3) == 0 ? Order.StartFirst : Order.StopFirst;
         world.AddNodes(4);
         world.CreateService(TestSpecs.Replicated("web", 4, s => s.Update = new UpdateConfig
-        {
-            Parallelism = (ulong)random.Next(3), FailureAction = UpdateConfig.Types.FailureAction.Continue, Order = order,
-        }));
-        world.CreateService(TestSpecs.Global("agent", static s => s.Update = new UpdateConfig
-        {
-            Parallelism = 1, FailureAction = UpdateConfig.Types.FailureAction.Continue,
-        }));
-        world.CreateService(TestSpecs.Replicated(
-            "once", 2, static s => s.Restart(RestartPolicy.Types.RestartCondition.OnFailure, attempts: 2)));
+                {
+                    Parallelism = (ulong)random.Next(3),
+                    FailureAction = UpdateConfig.Types.FailureAction.Continue,
+                    Order = order,
+                }));
+        world.CreateService(
+            TestSpecs.Global("agent", static s =>
+                s.Update = new UpdateConfig { Parallelism = 1, FailureAction = UpdateConfig.Types.FailureAction.Continue }
+            )
+        );
+        world.CreateService(
+            TestSpecs.Replicated("once", 2, static s => s.Restart(RestartPolicy.Types.RestartCondition.OnFailure, attempts: 2))
+        );
         world.Advance(1);
         int inputs = 0;
         for (int step = 0; step < 60; step++)
@@ -184,15 +194,16 @@ public sealed class HistoryTests
         Assert.Superset(open.Select(static n => n.Id).ToHashSet(), nodes.ToHashSet());
         Assert.Subset(kept.Select(static n => n.Id).ToHashSet(), nodes.ToHashSet());
         Assert.InRange(world.Running(Once).Count, 0, (int)world.Service(Once).Spec.Replicated.Replicas);
-        Assert.All(
-            world.View.All<ClusterTask>().GroupBy(static t => (t.ServiceId, t.Slot, t.Slot == 0 ? t.NodeId : "")),
-            static g => Assert.InRange(g.Count(), 1, 5));
+        Assert.All(world.View.All<ClusterTask>().GroupBy(static t => (t.ServiceId, t.Slot, t.Slot == 0 ? t.NodeId : "")), static g =>
+            Assert.InRange(g.Count(), 1, 5)
+        );
         foreach (string id in new[] { Web, Agent })
         {
             UpdateStatus? status = world.Service(id).UpdateStatus;
             Assert.True(
                 status is null or { State: UpdateStatus.Types.UpdateState.Completed },
-                $"seed {seed}: the update of {id} is {status?.State}");
+                $"seed {seed}: the update of {id} is {status?.State}"
+            );
         }
     }
 

@@ -101,8 +101,15 @@ public sealed class JobRequestsTests : IAsyncDisposable
     {
         Create();
         _world.CreateService(TestSpecs.ReplicatedJob("plain", 1, 1));
-        _world.AddNode("worker", static n => n.Description.Engine = new() { Labels = { [ProgramLabels.ServicePrefix + "undeclared"] = "1.0.0" } });
-        var request = new StartJobRequest { Job = job, Id = id, Argument = new string('x', bytes) };
+        _world.AddNode("worker", static n =>
+            n.Description.Engine = new() { Labels = { [ProgramLabels.ServicePrefix + "undeclared"] = "1.0.0" } }
+        );
+        var request = new StartJobRequest
+        {
+            Job = job,
+            Id = id,
+            Argument = new string('x', bytes),
+        };
 
         _world.Do(tx => Assert.Equal(expected, Assert.Throws<SwarmException>(() => JobRequests.Add(tx, request)).Code));
     }
@@ -145,7 +152,13 @@ public sealed class JobRequestsTests : IAsyncDisposable
         Assert.DoesNotContain(JobRuns.NumberLabel, Active(_world).Annotations.Labels.Keys);
     }
 
-    private static StartJobRequest Request(string id) => new() { Job = "report", Id = id, Argument = $"for {id}" };
+    private static StartJobRequest Request(string id) =>
+        new()
+        {
+            Job = "report",
+            Id = id,
+            Argument = $"for {id}",
+        };
 
     private static long Number(ClusterTask task) => long.Parse(task.Annotations.Labels[JobRuns.NumberLabel], CultureInfo.InvariantCulture);
 
@@ -157,10 +170,17 @@ public sealed class JobRequestsTests : IAsyncDisposable
         ServiceSpec spec = TestSpecs.ReplicatedJob("report", 1, 1, change);
         spec.Annotations.Labels[JobRuns.OnRequestLabel] = "true";
         _world.AddNodes(1);
-        _world.Do(tx => tx.Create(new Service
-        {
-            Id = Id, Spec = spec, SpecVersion = new ObjectVersion { Index = tx.EntryIndex }, JobStatus = JobRuns.CreateWaiting(0),
-        }));
+        _world.Do(tx =>
+            tx.Create(
+                new Service
+                {
+                    Id = Id,
+                    Spec = spec,
+                    SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                    JobStatus = JobRuns.CreateWaiting(0),
+                }
+            )
+        );
     }
 
     private void Add(string id)

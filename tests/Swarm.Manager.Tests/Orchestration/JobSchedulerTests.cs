@@ -107,7 +107,9 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     private void Create(JobOverlap overlap)
     {
         _world.AddNodes(1);
-        _world.CreateService(TestSpecs.ReplicatedJob("report", 1, 1, s => JobSchedule.Write(s.Annotations, "*/10 * * * *", overlap: overlap)));
+        _world.CreateService(
+            TestSpecs.ReplicatedJob("report", 1, 1, s => JobSchedule.Write(s.Annotations, "*/10 * * * *", overlap: overlap))
+        );
     }
 
     private IEnumerable<ulong> Runs() => _world.Tasks(Id).Select(static (ClusterTask t) => t.GetRun()).Distinct().Order();

@@ -21,8 +21,12 @@ public sealed class NodeRemovalTests
 
         world.Do(tx => tx.Remove<Node>("n1"));
 
-        Assert.All(old, t => Assert.Equal(
-            (TaskState.Orphaned, NodeRemoval.OrphanedMessage), (world.Get(t.Id).ObservedState(), world.Get(t.Id).Status.Message)));
+        Assert.All(old, t =>
+            Assert.Equal(
+                (TaskState.Orphaned, NodeRemoval.OrphanedMessage),
+                (world.Get(t.Id).ObservedState(), world.Get(t.Id).Status.Message)
+            )
+        );
         world.Advance(10);
         Assert.Equal(["n2", "n2", "n2"], world.Running(id).Select(static t => t.NodeId));
     }
@@ -45,7 +49,12 @@ public sealed class NodeRemovalTests
     [Fact]
     public async Task RemovedNode_MoreTasksThanAnEntryTakes_AreAllOrphanedInSteps()
     {
-        var options = new StoreWriterOptions { VerifyEntries = true, DetectMutation = true, MaxEntryBytes = 8 * 1024 };
+        var options = new StoreWriterOptions
+        {
+            VerifyEntries = true,
+            DetectMutation = true,
+            MaxEntryBytes = 8 * 1024,
+        };
         await using var world = new World(writer: options);
         world.AddNodes(1);
         PutLooseTasks(world, 100);
@@ -62,10 +71,17 @@ public sealed class NodeRemovalTests
     public async Task RemovedNode_LeaderChangesBefore_TheNextOneFindsWhatIsLeft()
     {
         await using var world = new World();
-        world.Do(static tx => tx.Create(new ClusterTask
-        {
-            Id = "lost", NodeId = "gone", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.Running },
-        }));
+        world.Do(static tx =>
+            tx.Create(
+                new ClusterTask
+                {
+                    Id = "lost",
+                    NodeId = "gone",
+                    DesiredState = TaskState.Running,
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                }
+            )
+        );
         world.StartNewTerm();
 
         Assert.Null(world.View.Get<ClusterTask>("lost")); // The task is orphaned and has no service, so it is deleted.
@@ -77,16 +93,20 @@ public sealed class NodeRemovalTests
         for (int i = 0; i < count; i++)
         {
             string id = $"t{i:D3}";
-            world.Do(tx => tx.Create(new ClusterTask
-            {
-                Id = id,
-                NodeId = "n1",
-                ServiceId = "svc-any",
-                DesiredState = TaskState.Shutdown,
-                Slot = ulong.Parse(id.AsSpan(1), null) + 1,
-                Status = new ClusterTaskStatus { State = TaskState.Running },
-                Annotations = new Annotations { Labels = { ["size"] = new string('x', 200) } },
-            }));
+            world.Do(tx =>
+                tx.Create(
+                    new ClusterTask
+                    {
+                        Id = id,
+                        NodeId = "n1",
+                        ServiceId = "svc-any",
+                        DesiredState = TaskState.Shutdown,
+                        Slot = ulong.Parse(id.AsSpan(1), null) + 1,
+                        Status = new ClusterTaskStatus { State = TaskState.Running },
+                        Annotations = new Annotations { Labels = { ["size"] = new string('x', 200) } },
+                    }
+                )
+            );
         }
     }
 }

@@ -17,7 +17,12 @@ public sealed class PartsTests
     public void TaskFactory_Service_SharesItsSpecs()
     {
         ServiceSpec spec = TestSpecs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec());
-        var service = new Service { Id = "s", Spec = spec, SpecVersion = new ObjectVersion { Index = 7 } };
+        var service = new Service
+        {
+            Id = "s",
+            Spec = spec,
+            SpecVersion = new ObjectVersion { Index = 7 },
+        };
         var driver = new Driver { Name = "journald" };
         var cluster = new Cluster { Spec = new ClusterSpec { TaskDefaults = new TaskDefaults { LogDriver = driver } } };
         Timestamp now = Start.ToTimestamp();
@@ -30,7 +35,8 @@ public sealed class PartsTests
         Assert.Equal(("t", "s", 3UL, "", 7UL), (task.Id, task.ServiceId, task.Slot, task.NodeId, task.SpecVersion.Index));
         Assert.Equal(
             (TaskState.New, "created", now, TaskState.Ready),
-            (task.Status.State, task.Status.Message, task.Status.Timestamp, task.DesiredState));
+            (task.Status.State, task.Status.Message, task.Status.Timestamp, task.DesiredState)
+        );
     }
 
     [Fact]
@@ -68,7 +74,12 @@ public sealed class PartsTests
         // Node a has the slots 1, 2 and 5 (5 is idle). Node b has 3 (idle) and 6. Slot 4 has no node.
         KeyValuePair<SlotKey, SlotInfo>[] slots =
         [
-            Slot(1, "a", true), Slot(2, "a", true), Slot(3, "b", false), Slot(4, "", false), Slot(5, "a", false), Slot(6, "b", true),
+            Slot(1, "a", true),
+            Slot(2, "a", true),
+            Slot(3, "b", false),
+            Slot(4, "", false),
+            Slot(5, "a", false),
+            Slot(6, "b", true),
         ];
         Assert.Equal([4UL, 5, 3, 2, 6, 1], ScaleDownOrder.Choose(slots, 6).Select(static k => k.Slot));
         Assert.Equal([4UL, 5], ScaleDownOrder.Choose(slots, 2).Select(static k => k.Slot));
@@ -124,15 +135,35 @@ public sealed class PartsTests
         AssertRejected("MaxServiceRevisions", new() { MaxServiceRevisions = 1 });
         Assert.Equal(
             [
-                "service-removal", "node-removal", "versions", "job-schedule", "replicated", "global", "replicated-job", "global-job",
-                "constraint-enforcer", "rebalancing", "default-networks", "allocator", "scheduler", "volumes", "reaper", "service-history",
-                "blacklist", "unused-nodes",
+                "service-removal",
+                "node-removal",
+                "versions",
+                "job-schedule",
+                "replicated",
+                "global",
+                "replicated-job",
+                "global-job",
+                "constraint-enforcer",
+                "rebalancing",
+                "default-networks",
+                "allocator",
+                "scheduler",
+                "volumes",
+                "reaper",
+                "service-history",
+                "blacklist",
+                "unused-nodes",
             ],
-            OrchestrationControllers.Default().Select(static make => make().Name));
+            OrchestrationControllers.Default().Select(static make => make().Name)
+        );
     }
 
-    private static void AssertRejected(string name, OrchestrationOptions options) => Assert.Contains(
-        name, Assert.Throws<ArgumentException>(() => OrchestrationControllers.Default(options)).Message, StringComparison.Ordinal);
+    private static void AssertRejected(string name, OrchestrationOptions options) =>
+        Assert.Contains(
+            name,
+            Assert.Throws<ArgumentException>(() => OrchestrationControllers.Default(options)).Message,
+            StringComparison.Ordinal
+        );
 
     private static KeyValuePair<SlotKey, SlotInfo> Slot(ulong slot, string node, bool running) =>
         new(SlotKey.Numbered(slot), new SlotInfo(SlotState.Active, node, running));

@@ -60,7 +60,9 @@ public sealed class PendingReasonTests : IAsyncDisposable
     public void Task_ThatNeedsNetworks_SaysSo()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Task.Networks.Add(new NetworkAttachmentConfig { Target = "n" })));
+        string id = _world.CreateService(
+            TestSpecs.Replicated("web", 1, static s => s.Task.Networks.Add(new NetworkAttachmentConfig { Target = "n" }))
+        );
         _world.Advance(1);
         Assert.Equal(PendingReason.Networks, PendingReason.Of(_world.MustRunIn(id, 1)));
     }

@@ -26,8 +26,9 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         SetLicences("A");
         _world.CreateService(TestSpecs.Replicated("web", 1));
 
-        StoreChange placement = Assert.Single(
-            _world.Changes, static c => c is { Old: ClusterTask { NodeId: "" }, New: ClusterTask { NodeId: "n1" } });
+        StoreChange placement = Assert.Single(_world.Changes, static c =>
+            c is { Old: ClusterTask { NodeId: "" }, New: ClusterTask { NodeId: "n1" } }
+        );
         Assert.Equal([PlacementClaim.Named("licence", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
     }
 
@@ -85,9 +86,11 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         Assert.Equal(
             OrchestrationControllers.Default().Select(static make => make().Name),
-            OrchestrationControllers.Default([new LicencePlugin()]).Select(static make => make().Name));
-        var error = Assert.Throws<ArgumentException>(
-            static () => OrchestrationControllers.Default([new LicencePlugin(), new LicencePlugin()]));
+            OrchestrationControllers.Default([new LicencePlugin()]).Select(static make => make().Name)
+        );
+        var error = Assert.Throws<ArgumentException>(static () =>
+            OrchestrationControllers.Default([new LicencePlugin(), new LicencePlugin()])
+        );
         Assert.Contains("another plugin already has the name \"licences\"", error.Message, StringComparison.Ordinal);
     }
 
@@ -109,13 +112,20 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         var comparison = new PluginComparison();
         comparison.NodeChanged(Manager("n1", new LicencePlugin()));
         var engine = new EngineDescription();
-        comparison.NodeChanged(new Node { Id = "w1", Description = new NodeDescription { Hostname = "w1", Engine = engine } });
+        comparison.NodeChanged(
+            new Node
+            {
+                Id = "w1",
+                Description = new NodeDescription { Hostname = "w1", Engine = engine },
+            }
+        );
         Assert.Null(comparison.TakeDifference());
 
         comparison.NodeChanged(Manager("n2"));
         Assert.Equal(
             "the managers have different placement plugins (n1: licences; n2: none); register the same plugins on all managers",
-            comparison.TakeDifference());
+            comparison.TakeDifference()
+        );
         comparison.NodeChanged(Manager("n2"));
         Assert.Null(comparison.TakeDifference());
 
@@ -129,28 +139,38 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         var engine = new EngineDescription();
         PlacementPluginReport.AddTo(engine.Labels, plugins);
-        return new Node { Id = id, Role = NodeRole.Manager, Description = new NodeDescription { Hostname = id, Engine = engine } };
+        return new Node
+        {
+            Id = id,
+            Role = NodeRole.Manager,
+            Description = new NodeDescription { Hostname = id, Engine = engine },
+        };
     }
 
     private void AddManager(string id, params IPlacementPlugin[] plugins) => _world.AddNode(id, node =>
-    {
-        Node manager = Manager(id, plugins);
-        node.Role = manager.Role;
-        node.Description.Engine = manager.Description.Engine;
-    });
+        {
+            Node manager = Manager(id, plugins);
+            node.Role = manager.Role;
+            node.Description.Engine = manager.Description.Engine;
+        });
 
-    private void SetLicences(string names) => _world.Do(tx =>
-    {
-        var spec = new ConfigSpec { Annotations = new Annotations { Name = Licences }, Data = ByteString.CopyFromUtf8(names) };
-        if (tx.GetByName<Config>(Licences) is { } config)
+    private void SetLicences(string names) =>
+        _world.Do(tx =>
         {
-            tx.Update(config.WithSpec(spec));
-        }
-        else
-        {
-            tx.Create(new Config { Id = Licences, Spec = spec });
-        }
-    });
+            var spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = Licences },
+                Data = ByteString.CopyFromUtf8(names),
+            };
+            if (tx.GetByName<Config>(Licences) is { } config)
+            {
+                tx.Update(config.WithSpec(spec));
+            }
+            else
+            {
+                tx.Create(new Config { Id = Licences, Spec = spec });
+            }
+        });
 
     private sealed class LicencePlugin : IFilterPlugin, IReservePlugin
     {
@@ -163,13 +183,16 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         ];
 
         public string? Filter(PlacementContext context, NodeInfo node) =>
-            context.Task.Spec.Container.Image == "forbidden" ? "forbidden image" : Free(context, node) is null ? "no free licence" : null;
+            context.Task.Spec.Container.Image == "forbidden" ? "forbidden image"
+            : Free(context, node) is null ? "no free licence"
+            : null;
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
             [PlacementClaim.Named("licence", Free(context, node)!)];
 
         private static string? Free(PlacementContext context, NodeInfo node) =>
-            (context.GetByName<Config>(Licences)?.Spec.Data.ToStringUtf8() ?? "").Select(static c => c.ToString())
+            (context.GetByName<Config>(Licences)?.Spec.Data.ToStringUtf8() ?? "")
+                .Select(static c => c.ToString())
                 .FirstOrDefault(name => !node.IsClaimed("licence", name));
     }
 }

@@ -13,7 +13,13 @@ public sealed class RejectedWriteTests : IAsyncDisposable
     private const int EntryBytes = 8 * 1024;
 
     private readonly World _world = new(
-        writer: new StoreWriterOptions { VerifyEntries = true, DetectMutation = true, MaxEntryBytes = EntryBytes });
+        writer: new StoreWriterOptions
+        {
+            VerifyEntries = true,
+            DetectMutation = true,
+            MaxEntryBytes = EntryBytes,
+        }
+    );
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
@@ -63,7 +69,12 @@ public sealed class RejectedWriteTests : IAsyncDisposable
         _world.AddNodes(1);
         _world.Do(static tx =>
         {
-            var task = new ClusterTask { Id = "a-big", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.New } };
+            var task = new ClusterTask
+            {
+                Id = "a-big",
+                DesiredState = TaskState.Running,
+                Status = new ClusterTaskStatus { State = TaskState.New },
+            };
             task.Annotations = new Annotations { Labels = { ["fill"] = new string('x', EntryBytes - 95) } };
             tx.Create(task);
         });

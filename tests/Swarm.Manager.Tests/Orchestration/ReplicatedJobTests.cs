@@ -93,9 +93,9 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.StartRun(id);
-        Assert.All(
-            _world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Running),
-            static t => Assert.Equal(TaskState.Shutdown, t.DesiredState));
+        Assert.All(_world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Running), static t =>
+            Assert.Equal(TaskState.Shutdown, t.DesiredState)
+        );
         Assert.Empty(Active(id));
 
         _world.Stops = static _ => true;
@@ -155,7 +155,8 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
 
         Assert.Equal(
             Enumerable.Range(10 - kept, kept).Select(static r => (ulong)r),
-            _world.Tasks(id).Select(static t => t.GetRun()).Distinct().Order());
+            _world.Tasks(id).Select(static t => t.GetRun()).Distinct().Order()
+        );
         Assert.Equal(2 * kept, _world.Tasks(id).Count);
     }
 
@@ -173,37 +174,43 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     [Theory]
     [InlineData(1UL)]
     [InlineData(3UL)]
-    public Task Leader_IsKilledDuringARun_NextLeaderDoesEachPieceOnce(ulong concurrent) => new LeaderKills
-    {
-        Agents = static world => world.OnRun = static _ => TaskState.Complete,
-        Before = static world => world.AddNodes(3),
-        Command = world => world.CreateService(TestSpecs.ReplicatedJob("import", 4, concurrent)),
-    }.RunAsync(static (world, where) =>
-    {
-        List<ClusterTask> tasks = world.Tasks("svc-import");
-        Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 slots");
-        Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
-    });
+    public Task Leader_IsKilledDuringARun_NextLeaderDoesEachPieceOnce(ulong concurrent) =>
+        new LeaderKills
+        {
+            Agents = static world => world.OnRun = static _ => TaskState.Complete,
+            Before = static world => world.AddNodes(3),
+            Command = world => world.CreateService(TestSpecs.ReplicatedJob("import", 4, concurrent)),
+        }.RunAsync(
+            static (world, where) =>
+            {
+                List<ClusterTask> tasks = world.Tasks("svc-import");
+                Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 slots");
+                Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
+            }
+        );
 
     [Fact]
-    public Task Leader_IsKilledWhileARunIsReplaced_NextLeaderFinishesTheNewRun() => new LeaderKills
-    {
-        Agents = static world => world.OnRun = static t => t.GetRun() == 0 ? TaskState.Running : TaskState.Complete,
-        Before = static world =>
+    public Task Leader_IsKilledWhileARunIsReplaced_NextLeaderFinishesTheNewRun() =>
+        new LeaderKills
         {
-            world.AddNodes(2);
-            world.CreateService(TestSpecs.ReplicatedJob("import", 3, 2));
-            world.Advance(5);
-        },
-        Command = static world => world.StartRun("svc-import"),
-        Seconds = 120,
-    }.RunAsync(static (world, where) =>
-    {
-        List<ClusterTask> tasks = world.Tasks("svc-import");
-        int completed = tasks.Count(static t => t.GetRun() == 1 && t.ObservedState() == TaskState.Complete);
-        Assert.True(completed == 3, $"{where}: {completed} of 3 tasks have completed");
-        Assert.True(tasks.All(static t => t.ObservedState().IsTerminal()), $"{where}: a task of the first run still runs");
-    });
+            Agents = static world => world.OnRun = static t => t.GetRun() == 0 ? TaskState.Running : TaskState.Complete,
+            Before = static world =>
+            {
+                world.AddNodes(2);
+                world.CreateService(TestSpecs.ReplicatedJob("import", 3, 2));
+                world.Advance(5);
+            },
+            Command = static world => world.StartRun("svc-import"),
+            Seconds = 120,
+        }.RunAsync(
+            static (world, where) =>
+            {
+                List<ClusterTask> tasks = world.Tasks("svc-import");
+                int completed = tasks.Count(static t => t.GetRun() == 1 && t.ObservedState() == TaskState.Complete);
+                Assert.True(completed == 3, $"{where}: {completed} of 3 tasks have completed");
+                Assert.True(tasks.All(static t => t.ObservedState().IsTerminal()), $"{where}: a task of the first run still runs");
+            }
+        );
 
     private string Start(ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
     {

@@ -91,10 +91,10 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
-        {
-            s.Restart(Condition.Any, delay: 10, attempts: 3, window: 20);
-            s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = "300";
-        }));
+            {
+                s.Restart(Condition.Any, delay: 10, attempts: 3, window: 20);
+                s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = "300";
+            }));
         _world.RunAgents();
         FailAndMeasure(id);
         FailAndMeasure(id);
@@ -110,12 +110,12 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
-        {
-            if (maxDelay is { } seconds)
             {
-                s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(TimeSpan.FromSeconds(seconds));
-            }
-        }));
+                if (maxDelay is { } seconds)
+                {
+                    s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(TimeSpan.FromSeconds(seconds));
+                }
+            }));
         _world.RunAgents();
         return id;
     }

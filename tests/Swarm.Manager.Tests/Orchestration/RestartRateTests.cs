@@ -17,14 +17,15 @@ public sealed class RestartRateTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     /// <summary>The ways in which a task can fail: when the node receives it, while it is prepared, when it starts, and while it runs.</summary>
-    public static TheoryData<TaskState, TaskState> Failures => new()
-    {
-        { TaskState.Rejected, TaskState.Running }, // The node has no executor for the task, or the spec is invalid.
-        { TaskState.Failed, TaskState.Running }, // The image or the program is missing.
-        { TaskState.Ready, TaskState.Rejected }, // The start is rejected, for example because a mount is missing.
-        { TaskState.Ready, TaskState.Failed },
-        { TaskState.Ready, TaskState.Complete },
-    };
+    public static TheoryData<TaskState, TaskState> Failures =>
+        new()
+        {
+            { TaskState.Rejected, TaskState.Running }, // The node has no executor for the task, or the spec is invalid.
+            { TaskState.Failed, TaskState.Running }, // The image or the program is missing.
+            { TaskState.Ready, TaskState.Rejected }, // The start is rejected, for example because a mount is missing.
+            { TaskState.Ready, TaskState.Failed },
+            { TaskState.Ready, TaskState.Complete },
+        };
 
     [Theory]
     [MemberData(nameof(Failures))]
@@ -46,8 +47,11 @@ public sealed class RestartRateTests : IAsyncDisposable
     public void FailingTask_AfterAnUpdate_OneReplacementPerDelay(TaskState prepared, TaskState started)
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(TestSpecs.Replicated(
-            "web", 1, static s => s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Continue }));
+        string id = _world.CreateService(
+            TestSpecs.Replicated("web", 1, static s =>
+                s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Continue }
+            )
+        );
         _world.Advance(10);
         Fail(prepared, started);
         _world.UpdateService(id, static s => s.WithImage("web:2"));

@@ -139,8 +139,12 @@ public sealed class RestartTests : IAsyncDisposable
         _world.Do(tx =>
         {
             Service service = tx.Get<Service>(id)!;
-            tx.Update(service.WithSpec(service.PreviousSpec).WithSpecVersion(service.PreviousSpecVersion)
-                .WithUpdateStatus(new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackStarted, StartedAt = tx.Now }));
+            tx.Update(
+                service
+                    .WithSpec(service.PreviousSpec)
+                    .WithSpecVersion(service.PreviousSpecVersion)
+                    .WithUpdateStatus(new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackStarted, StartedAt = tx.Now })
+            );
         });
         _world.Advance(30);
         Assert.Equal("web:1", Assert.Single(_world.Running(id)).Spec.Container.Image);

@@ -31,16 +31,16 @@ public sealed class SchedulingTests : IAsyncDisposable
         _world.AddNodes(1);
         _world.Do(static tx => tx.Remove<Network>(NetworkUsers.FindIngress(tx)!.Id));
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
-        {
-            if (network)
             {
-                s.Join("net");
-            }
-            else
-            {
-                s.Publish(80, 8080);
-            }
-        }));
+                if (network)
+                {
+                    s.Join("net");
+                }
+                else
+                {
+                    s.Publish(80, 8080);
+                }
+            }));
         ClusterTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal(TaskState.New, task.ObservedState());
         Assert.StartsWith($"{TaskAllocator.WaitingMessage}: {reason}", task.Status.Message, StringComparison.Ordinal);
@@ -107,7 +107,9 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_HostPortsThatTheNodeChooses_ShareANode()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(0) } }));
+        string id = _world.CreateService(
+            TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(0) } })
+        );
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Assigned, t.ObservedState()));
     }
 
@@ -115,10 +117,9 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_HostPorts_NeedNoNetworks()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec
-        {
-            Ports = { HostPort(8080) },
-        }));
+        string id = _world.CreateService(
+            TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(8080) } })
+        );
         ClusterTask[] placed = [.. _world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Assigned)];
         Assert.Equal(["n1", "n2"], placed.Select(static t => t.NodeId).Order());
         Assert.Single(_world.Tasks(id), static t => t.Status.Err.StartsWith("no suitable node (", StringComparison.Ordinal));
@@ -199,7 +200,12 @@ public sealed class SchedulingTests : IAsyncDisposable
     }
 
     private static PortConfig HostPort(uint published) =>
-        new() { TargetPort = 80, PublishedPort = published, PublishMode = PortConfig.Types.PublishMode.Host };
+        new()
+        {
+            TargetPort = 80,
+            PublishedPort = published,
+            PublishMode = PortConfig.Types.PublishMode.Host,
+        };
 
     private static void Reserve(ServiceSpec spec, int cpus) =>
         spec.Task.Resources = new ResourceRequirements { Reservations = new Resources { NanoCpus = cpus * 1_000_000_000L } };

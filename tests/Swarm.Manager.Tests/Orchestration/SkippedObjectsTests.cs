@@ -94,15 +94,22 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
     {
         public override string Name => "orchestrator-for-tests";
 
-        private protected override bool Handles(Service service) => Sound(service, defects.TakeIn)
-            && service.Spec.ModeCase == ServiceSpec.ModeOneofCase.None;
+        private protected override bool Handles(Service service) =>
+            Sound(service, defects.TakeIn) && service.Spec.ModeCase == ServiceSpec.ModeOneofCase.None;
 
         private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
             head.TasksBySlot(serviceId, key.Slot);
 
         private protected override SlotDecision Plan(
-            ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
-            Sound(entry.Service, defects.Plan) ? SlotPlanner.Plan(entry.Service, key, slot, true, head, now, Options) : SlotDecision.Nothing;
+            ServiceEntry entry,
+            SlotKey key,
+            SlotTasks slot,
+            IStoreReader head,
+            DateTimeOffset now
+        ) =>
+            Sound(entry.Service, defects.Plan)
+                ? SlotPlanner.Plan(entry.Service, key, slot, true, head, now, Options)
+                : SlotDecision.Nothing;
 
         private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)
         {
@@ -112,9 +119,7 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
             }
         }
 
-        private protected override void EnqueueNode(string nodeId, IStoreReader head)
-        {
-        }
+        private protected override void EnqueueNode(string nodeId, IStoreReader head) { }
 
         private static bool Sound(Service service, string defect) =>
             service.Spec.Annotations.Name != defect ? true : throw new InvalidOperationException("a defect");

@@ -202,8 +202,11 @@ public sealed class StartOrderTests : IAsyncDisposable
         _world.RunAgents();
         Complete();
 
-        _world.UpdateService(Database, static s => s.WithTask(s.Task.WithContainer(
-            s.Task.Container.WithPullOptions(new ContainerSpec.Types.PullOptions { RegistryAuth = "token" }))));
+        _world.UpdateService(Database, static s =>
+            s.WithTask(
+                s.Task.WithContainer(s.Task.Container.WithPullOptions(new ContainerSpec.Types.PullOptions { RegistryAuth = "token" }))
+            )
+        );
         _world.Advance(60);
 
         Assert.Single(_world.Tasks(Database));
@@ -214,13 +217,17 @@ public sealed class StartOrderTests : IAsyncDisposable
     [InlineData(1UL, 3)]
     public void Job_FromABackup_CountsAsCompleteIfItWasComplete(ulong nextRun, int running)
     {
-        _world.Do(tx => tx.Create(new Service
-        {
-            Id = Database,
-            Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
-            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-            JobStatus = JobRuns.CreateWaiting(nextRun),
-        }));
+        _world.Do(tx =>
+            tx.Create(
+                new Service
+                {
+                    Id = Database,
+                    Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
+                    SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                    JobStatus = JobRuns.CreateWaiting(nextRun),
+                }
+            )
+        );
         CreateWeb();
         _world.Advance(20);
 
@@ -229,23 +236,26 @@ public sealed class StartOrderTests : IAsyncDisposable
     }
 
     [Fact]
-    public Task Leader_IsKilledWhileTasksWait_NextLeaderStartsThem() => new LeaderKills
-    {
-        Before = static world =>
+    public Task Leader_IsKilledWhileTasksWait_NextLeaderStartsThem() =>
+        new LeaderKills
         {
-            world.AddNodes(2);
-            CreateWeb(world);
-            world.Advance(10);
-        },
-        Command = static world => world.CreateService(TestSpecs.Replicated("database", 1)),
-    }.RunAsync(static (world, where) =>
-    {
-        Assert.True(world.Running(Web).Count == 3, $"{where}: {world.Running(Web).Count} of 3 tasks run");
-        Assert.True(world.Tasks(Web).Count == 3, $"{where}: a task was replaced");
-    });
+            Before = static world =>
+            {
+                world.AddNodes(2);
+                CreateWeb(world);
+                world.Advance(10);
+            },
+            Command = static world => world.CreateService(TestSpecs.Replicated("database", 1)),
+        }.RunAsync(
+            static (world, where) =>
+            {
+                Assert.True(world.Running(Web).Count == 3, $"{where}: {world.Running(Web).Count} of 3 tasks run");
+                Assert.True(world.Tasks(Web).Count == 3, $"{where}: a task was replaced");
+            }
+        );
 
-    private static void CreateWeb(World world, string order = "database") => world.CreateService(TestSpecs.Replicated(
-        "web", 3, s => s.Annotations.Labels[StartOrder.Label] = order));
+    private static void CreateWeb(World world, string order = "database") =>
+        world.CreateService(TestSpecs.Replicated("web", 3, s => s.Annotations.Labels[StartOrder.Label] = order));
 
     private void Complete()
     {

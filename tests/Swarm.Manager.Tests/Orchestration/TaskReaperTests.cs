@@ -107,10 +107,17 @@ public sealed class TaskReaperTests : IAsyncDisposable
     public void Reaper_LostTaskWithoutService_IsDeleted()
     {
         _world.AddNodes(1);
-        _world.Do(static tx => tx.Create(new ClusterTask
-        {
-            Id = "alone", NodeId = "n1", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.Orphaned },
-        }));
+        _world.Do(static tx =>
+            tx.Create(
+                new ClusterTask
+                {
+                    Id = "alone",
+                    NodeId = "n1",
+                    DesiredState = TaskState.Running,
+                    Status = new ClusterTaskStatus { State = TaskState.Orphaned },
+                }
+            )
+        );
         Assert.Null(_world.View.Get<ClusterTask>("alone"));
     }
 
@@ -118,11 +125,19 @@ public sealed class TaskReaperTests : IAsyncDisposable
     public void Reaper_TasksOfAServiceThatIsGone_AreRemovedByTheNextLeader()
     {
         _world.AddNodes(1);
-        _world.Do(static tx => tx.Create(new ClusterTask
-        {
-            Id = "left", ServiceId = "gone", Slot = 1, NodeId = "n1", DesiredState = TaskState.Running,
-            Status = new ClusterTaskStatus { State = TaskState.Running },
-        }));
+        _world.Do(static tx =>
+            tx.Create(
+                new ClusterTask
+                {
+                    Id = "left",
+                    ServiceId = "gone",
+                    Slot = 1,
+                    NodeId = "n1",
+                    DesiredState = TaskState.Running,
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                }
+            )
+        );
         Assert.Equal(TaskState.Remove, _world.Get("left").DesiredState);
         _world.RunAgents();
         Assert.Null(_world.View.Get<ClusterTask>("left"));
@@ -145,9 +160,10 @@ public sealed class TaskReaperTests : IAsyncDisposable
         }
     }
 
-    private void SetLimit(long limit) => _world.Do(tx =>
-    {
-        Cluster cluster = tx.Get<Cluster>(World.Cluster)!;
-        tx.Update(cluster.WithSpec(cluster.Spec.WithOrchestration(new OrchestrationConfig { TaskHistoryRetentionLimit = limit })));
-    });
+    private void SetLimit(long limit) =>
+        _world.Do(tx =>
+        {
+            Cluster cluster = tx.Get<Cluster>(World.Cluster)!;
+            tx.Update(cluster.WithSpec(cluster.Spec.WithOrchestration(new OrchestrationConfig { TaskHistoryRetentionLimit = limit })));
+        });
 }

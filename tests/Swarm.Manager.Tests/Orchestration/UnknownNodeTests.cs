@@ -90,7 +90,9 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         string task = _world.MustRunIn(id, 1).Id;
 
         _world.ChangeNode("n1", static n => n.WithDescription(null));
-        _world.UpdateService(id, static s => s.WithTask(s.Task.WithPlacement(new Placement { Constraints = { "node.platform.arch==x86_64" } })));
+        _world.UpdateService(id, static s =>
+            s.WithTask(s.Task.WithPlacement(new Placement { Constraints = { "node.platform.arch==x86_64" } }))
+        );
         _world.Advance(30);
 
         Assert.Equal(task, Assert.Single(_world.Running(id)).Id);
@@ -162,23 +164,33 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         Assert.Equal((TaskState.Shutdown, TaskState.Running), (_world.Get(old.Id).DesiredState, _world.Get(old.Id).ObservedState()));
     }
 
-    private static NodeDescription Describe() => new()
-    {
-        Hostname = "host",
-        Platform = new Platform { Os = "linux", Architecture = "x86_64" },
-        Resources = new Resources
+    private static NodeDescription Describe() =>
+        new()
         {
-            NanoCpus = 4_000_000_000,
-            MemoryBytes = 8L << 30,
-            Generic = { new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = "gpu", Value = 1 } } },
-        },
-        Engine = new EngineDescription
-        {
-            EngineVersion = "28.5",
-            Labels = { ["disk"] = "ssd" },
-            Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker } },
-        },
-    };
+            Hostname = "host",
+            Platform = new Platform { Os = "linux", Architecture = "x86_64" },
+            Resources = new Resources
+            {
+                NanoCpus = 4_000_000_000,
+                MemoryBytes = 8L << 30,
+                Generic =
+                {
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new DiscreteGenericResource { Kind = "gpu", Value = 1 },
+                    },
+                },
+            },
+            Engine = new EngineDescription
+            {
+                EngineVersion = "28.5",
+                Labels = { ["disk"] = "ssd" },
+                Plugins =
+                {
+                    new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker },
+                },
+            },
+        };
 
     private static ServiceSpec Create(string mode)
     {
@@ -202,7 +214,13 @@ public sealed class UnknownNodeTests : IAsyncDisposable
             {
                 NanoCpus = 1_000_000_000,
                 MemoryBytes = 1L << 30,
-                Generic = { new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = "gpu", Value = 1 } } },
+                Generic =
+                {
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new DiscreteGenericResource { Kind = "gpu", Value = 1 },
+                    },
+                },
             },
         };
     }

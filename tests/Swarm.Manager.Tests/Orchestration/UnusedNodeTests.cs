@@ -54,7 +54,8 @@ public sealed class UnusedNodeTests : IAsyncDisposable
     [Fact]
     public void BlacklistIsFull_NodeStays()
     {
-        var full = Enumerable.Range(0, UnusedNodeRemoval.MaxBlacklist)
+        var full = Enumerable
+            .Range(0, UnusedNodeRemoval.MaxBlacklist)
             .ToDictionary(static i => $"gone-{i}", static _ => new BlacklistedCertificate());
         _world.Do(tx => tx.Update(tx.Get<Cluster>(World.Cluster)!.WithBlacklistedCertificates(full)));
         Join("n1");
@@ -69,7 +70,15 @@ public sealed class UnusedNodeTests : IAsyncDisposable
     {
         Join("n1");
         Join("n2");
-        _world.Do(tx => tx.Create(new Node { Id = "first", Spec = new NodeSpec { Annotations = new Annotations() } }));
+        _world.Do(tx =>
+            tx.Create(
+                new Node
+                {
+                    Id = "first",
+                    Spec = new NodeSpec { Annotations = new Annotations() },
+                }
+            )
+        );
         _world.ChangeNode("n2", static n => n.WithDescription(new NodeDescription { Hostname = "two" }));
         _world.StartNewTerm();
 
@@ -80,13 +89,23 @@ public sealed class UnusedNodeTests : IAsyncDisposable
 
     private Cluster GetCluster() => _world.View.Get<Cluster>(World.Cluster)!;
 
-    private void Join(string id, NodeRole role = NodeRole.Worker) => _world.Do(tx => tx.Create(new Node
-    {
-        Id = id,
-        Role = role,
-        Spec = new NodeSpec { Annotations = new Annotations(), DesiredRole = role, Membership = NodeSpec.Types.Membership.Accepted },
-        Certificate = new Certificate { Cn = id, Csr = ByteString.CopyFromUtf8("request") },
-    }));
+    private void Join(string id, NodeRole role = NodeRole.Worker) =>
+        _world.Do(tx =>
+            tx.Create(
+                new Node
+                {
+                    Id = id,
+                    Role = role,
+                    Spec = new NodeSpec
+                    {
+                        Annotations = new Annotations(),
+                        DesiredRole = role,
+                        Membership = NodeSpec.Types.Membership.Accepted,
+                    },
+                    Certificate = new Certificate { Cn = id, Csr = ByteString.CopyFromUtf8("request") },
+                }
+            )
+        );
 
     private void Advance(TimeSpan time)
     {

@@ -37,7 +37,11 @@ public sealed partial class UpdateTests
         Assert.Equal(3, Updated(id, "web:1"));
         Assert.Equal("web:1", _world.Service(id).Spec.Task.Container.Image);
         Assert.Equal(State.RollbackCompleted, _world.Service(id).UpdateStatus.State);
-        Assert.StartsWith("update rolled back due to no suitable node (", _world.Service(id).UpdateStatus.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "update rolled back due to no suitable node (",
+            _world.Service(id).UpdateStatus.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
@@ -45,7 +49,8 @@ public sealed partial class UpdateTests
     [InlineData("other.example", "old.example")]
     public void Update_Rollback_RestoresTheHostName_OnlyIfItIsFree(string ofOther, string expected)
     {
-        static ServiceSpec WithHost(ServiceSpec spec, string host) => spec.WithAnnotations(spec.Annotations.WithLabels([new(GatewayLabels.Host, host)]));
+        static ServiceSpec WithHost(ServiceSpec spec, string host) =>
+            spec.WithAnnotations(spec.Annotations.WithLabels([new(GatewayLabels.Host, host)]));
         string id = Start(3, static c => c.FailureAction = FailureAction.Rollback);
         _world.UpdateService(id, static s => WithHost(s, "old.example"));
         _world.Advance(60);

@@ -230,8 +230,11 @@ public sealed partial class UpdateTests : IAsyncDisposable
     {
         string id = Start(1);
         string old = _world.MustRunIn(id, 1).Id;
-        _world.UpdateService(id, static s => s.WithTask(s.Task.WithContainer(
-            s.Task.Container.WithPullOptions(new ContainerSpec.Types.PullOptions { RegistryAuth = "token" }))));
+        _world.UpdateService(id, static s =>
+            s.WithTask(
+                s.Task.WithContainer(s.Task.Container.WithPullOptions(new ContainerSpec.Types.PullOptions { RegistryAuth = "token" }))
+            )
+        );
         _world.Advance(10);
         Assert.Equal(old, Assert.Single(_world.Running(id)).Id);
     }
@@ -375,11 +378,11 @@ public sealed partial class UpdateTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         string id = _world.CreateService(TestSpecs.Replicated("web", replicas, s =>
-        {
-            s.Update = new UpdateConfig { Parallelism = 1, Monitor = TestSpecs.Seconds(5) };
-            s.Rollback = new UpdateConfig { Parallelism = 0, Monitor = TestSpecs.Seconds(5) };
-            change?.Invoke(s.Update);
-        }));
+            {
+                s.Update = new UpdateConfig { Parallelism = 1, Monitor = TestSpecs.Seconds(5) };
+                s.Rollback = new UpdateConfig { Parallelism = 0, Monitor = TestSpecs.Seconds(5) };
+                change?.Invoke(s.Update);
+            }));
         _world.RunAgents();
         Assert.Equal((int)replicas, _world.Running(id).Count);
         return id;
@@ -392,12 +395,16 @@ public sealed partial class UpdateTests : IAsyncDisposable
     // Counts from the recorded changes: the maximum number of slots that had no running task at the same time.
     private int MaxAway()
     {
-        int away = 0, max = 0;
+        int away = 0,
+            max = 0;
         foreach (StoreChange change in _world.Changes)
         {
             if (change.Old is ClusterTask before && change.New is ClusterTask after)
             {
-                away += Serves(before) && !Serves(after) ? 1 : !Serves(before) && Serves(after) ? -1 : 0;
+                away +=
+                    Serves(before) && !Serves(after) ? 1
+                    : !Serves(before) && Serves(after) ? -1
+                    : 0;
                 max = Math.Max(max, away);
             }
         }

@@ -12,9 +12,11 @@ public sealed class RaftToolTests
     // Redacted output must not contain these texts or their Base64 form.
     private static readonly string[] Secrets =
     [
-        .. new[] { StoppedDirectory.SecretText, "config-text", "unlock-key-text", "network-key-text", "signing-key-text" }
-            .Select(static t => Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(t))),
-        "worker-token-text", "manager-token-text",
+        .. new[] { StoppedDirectory.SecretText, "config-text", "unlock-key-text", "network-key-text", "signing-key-text" }.Select(
+            static t => Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(t))
+        ),
+        "worker-token-text",
+        "manager-token-text",
     ];
 
     [Fact]
@@ -33,7 +35,14 @@ public sealed class RaftToolTests
         Assert.Contains("Objects   : 1 nodes, 1 services, 0 tasks, 0 networks, 1 secrets, 1 configs\n", output, StringComparison.Ordinal);
         Assert.Contains("Note      : entry 8 has no effect: ", output, StringComparison.Ordinal);
         Assert.EndsWith("No errors found.\n", output, StringComparison.Ordinal);
-        foreach (string[] command in (string[][])[["dump-wal"], ["dump-snapshot"], ["dump-object", "service"]])
+        foreach (
+            string[] command in (string[][])
+                [
+                    ["dump-wal"],
+                    ["dump-snapshot"],
+                    ["dump-object", "service"],
+                ]
+        )
         {
             directory.Print(command);
         }
@@ -74,7 +83,10 @@ public sealed class RaftToolTests
         Assert.All(Secrets, s => Assert.Contains(s, all, StringComparison.Ordinal));
 
         string some = directory.Print("dump-wal", "--start", "4", "--end", "6", "--redact");
-        Assert.Equal(["4", "5", "6"], some.Split('\n').Where(static l => l.StartsWith("Entry", StringComparison.Ordinal)).Select(static l => l[12..13]));
+        Assert.Equal(
+            ["4", "5", "6"],
+            some.Split('\n').Where(static l => l.StartsWith("Entry", StringComparison.Ordinal)).Select(static l => l[12..13])
+        );
         string redacted = directory.Print("dump-wal", "--redact");
         Assert.Equal(9, redacted.Split("Entry Index=").Length - 1);
         Assert.All(Secrets, s => Assert.DoesNotContain(s, redacted, StringComparison.Ordinal));

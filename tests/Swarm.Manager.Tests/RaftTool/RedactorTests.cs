@@ -17,7 +17,9 @@ public sealed class RedactorTests
     {
         var service = new Service
         {
-            Id = "service1", Spec = new ServiceSpec { Task = Container() }, PreviousSpec = new ServiceSpec { Task = Container() },
+            Id = "service1",
+            Spec = new ServiceSpec { Task = Container() },
+            PreviousSpec = new ServiceSpec { Task = Container() },
         };
 
         Redactor.Redact(service);
@@ -51,23 +53,34 @@ public sealed class RedactorTests
     }
 
     private static ClusterTask Generic(IMessage work) =>
-        new() { Id = "task1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "work", Payload = Any.Pack(work) } } };
-
-    private static TaskSpec Container() => new()
-    {
-        Container = new ContainerSpec
+        new()
         {
-            Image = "nginx:1",
-            Env = { $"DB_PASSWORD={Password}", "EMPTY" },
-            PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = Password },
-            Mounts =
+            Id = "task1",
+            Spec = new TaskSpec
             {
-                new Mount
+                Generic = new GenericRuntimeSpec { Kind = "work", Payload = Any.Pack(work) },
+            },
+        };
+
+    private static TaskSpec Container() =>
+        new()
+        {
+            Container = new ContainerSpec
+            {
+                Image = "nginx:1",
+                Env = { $"DB_PASSWORD={Password}", "EMPTY" },
+                PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = Password },
+                Mounts =
                 {
-                    VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Options = { ["o"] = $"password={Password}" } } },
+                    new Mount
+                    {
+                        VolumeOptions = new Mount.Types.VolumeOptions
+                        {
+                            DriverConfig = new Driver { Options = { ["o"] = $"password={Password}" } },
+                        },
+                    },
                 },
             },
-        },
-        LogDriver = new Driver { Name = "splunk", Options = { ["splunk-token"] = Password } },
-    };
+            LogDriver = new Driver { Name = "splunk", Options = { ["splunk-token"] = Password } },
+        };
 }

@@ -52,8 +52,13 @@ internal sealed class StoppedDirectory : IDisposable
 
     public void Dispose() => Directory.Delete(Path, recursive: true);
 
-    public RaftDisk OpenLog(ManagerKeys? keys) => RaftDisk.Open(
-        new RaftDiskOptions { Directory = Raft, SegmentBytes = RaftDiskOptions.MinSegmentBytes }, new LogIdentity("cluster1", 0xabc), out _, keys?.Cipher);
+    public RaftDisk OpenLog(ManagerKeys? keys) =>
+        RaftDisk.Open(
+            new RaftDiskOptions { Directory = Raft, SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            new LogIdentity("cluster1", 0xabc),
+            out _,
+            keys?.Cipher
+        );
 
     public (int Exit, string Output, string Error) Run(params string[] arguments)
     {
@@ -74,28 +79,67 @@ internal sealed class StoppedDirectory : IDisposable
     }
 
     /// <summary>Returns the content of all files, to check that nothing was changed.</summary>
-    public string Fingerprint() => string.Join('\n', Directory.GetFiles(Path, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
-        .Select(static f => $"{f} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(f)))}"));
+    public string Fingerprint() =>
+        string.Join(
+            '\n',
+            Directory
+                .GetFiles(Path, "*", SearchOption.AllDirectories)
+                .Order(StringComparer.Ordinal)
+                .Select(static f => $"{f} {Convert.ToHexString(System.Security.Cryptography.SHA256.HashData(File.ReadAllBytes(f)))}")
+        );
 
     private void Write(RaftDisk disk)
     {
-        var member = new RaftMember { RaftId = 0xabc, NodeId = "node1", Addr = "10.0.0.1:4242" };
+        var member = new RaftMember
+        {
+            RaftId = 0xabc,
+            NodeId = "node1",
+            Addr = "10.0.0.1:4242",
+        };
         var cluster = new Cluster
         {
             Id = "cluster1",
-            Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" }, CaConfig = new CAConfig { SigningCaKey = Bytes("signing-key-text") } },
+            Spec = new ClusterSpec
+            {
+                Annotations = new Annotations { Name = "default" },
+                CaConfig = new CAConfig { SigningCaKey = Bytes("signing-key-text") },
+            },
             RootCa = new RootCA
             {
                 CaKey = Ca.KeyPem,
                 CaCert = Ca.CertificatePem,
                 JoinTokens = new JoinTokens { Worker = "worker-token-text", Manager = "manager-token-text" },
             },
-            UnlockKeys = { new EncryptionKey { Subsystem = "swarm-manager", Key = Bytes("unlock-key-text") } },
+            UnlockKeys =
+            {
+                new EncryptionKey { Subsystem = "swarm-manager", Key = Bytes("unlock-key-text") },
+            },
             NetworkBootstrapKeys = { new EncryptionKey { Key = Bytes("network-key-text") } },
         };
-        var node = new Node { Id = "node1", Role = NodeRole.Manager, Spec = new NodeSpec { Annotations = new Annotations() } };
-        var secret = new Secret { Id = "secret1", Spec = new SecretSpec { Annotations = new Annotations { Name = "code" }, Data = Bytes(SecretText) } };
-        var config = new Config { Id = "config1", Spec = new ConfigSpec { Annotations = new Annotations { Name = "conf" }, Data = Bytes("config-text") } };
+        var node = new Node
+        {
+            Id = "node1",
+            Role = NodeRole.Manager,
+            Spec = new NodeSpec { Annotations = new Annotations() },
+        };
+        var secret = new Secret
+        {
+            Id = "secret1",
+            Spec = new SecretSpec
+            {
+                Annotations = new Annotations { Name = "code" },
+                Data = Bytes(SecretText),
+            },
+        };
+        var config = new Config
+        {
+            Id = "config1",
+            Spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = "conf" },
+                Data = Bytes("config-text"),
+            },
+        };
         LogEntry[] entries =
         [
             new(1, 1, new ConfChange(ConfChangeType.AddNode, 0xabc, member.ToByteArray()).Encode(), EntryType.ConfChange),
@@ -129,19 +173,24 @@ internal sealed class StoppedDirectory : IDisposable
         disk.UseSnapshot(metadata);
     }
 
-    private static Service Service(string name, ulong replicas, string id = "service1") => new()
-    {
-        Id = id,
-        Spec = new ServiceSpec
+    private static Service Service(string name, ulong replicas, string id = "service1") =>
+        new()
         {
-            Annotations = new Annotations { Name = name },
-            Replicated = new ReplicatedService { Replicas = replicas },
-            Task = new TaskSpec
+            Id = id,
+            Spec = new ServiceSpec
             {
-                Generic = new GenericRuntimeSpec { Kind = "odd", Payload = new Any { TypeUrl = "example.com/odd", Value = Bytes("payload") } },
+                Annotations = new Annotations { Name = name },
+                Replicated = new ReplicatedService { Replicas = replicas },
+                Task = new TaskSpec
+                {
+                    Generic = new GenericRuntimeSpec
+                    {
+                        Kind = "odd",
+                        Payload = new Any { TypeUrl = "example.com/odd", Value = Bytes("payload") },
+                    },
+                },
             },
-        },
-    };
+        };
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 

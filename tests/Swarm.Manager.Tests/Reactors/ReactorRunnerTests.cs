@@ -86,7 +86,10 @@ public sealed class ReactorRunnerTests
                 Events.Add($"{change.Action} {name}");
                 var spec = new ConfigSpec { Annotations = new Annotations { Name = $"saw-{name}" } };
                 await context.Writer.SubmitAsync(
-                    "test.saw", tx => tx.Create(new Config { Id = tx.Ids.NewId(), Spec = spec }), cancellationToken);
+                    "test.saw",
+                    tx => tx.Create(new Config { Id = tx.Ids.NewId(), Spec = spec }),
+                    cancellationToken
+                );
             }
         }
 

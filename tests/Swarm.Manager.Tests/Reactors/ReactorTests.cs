@@ -129,7 +129,12 @@ public sealed class ReactorTests : IDisposable
     {
         var sink = new MessageSink();
         var streams = new List<long>();
-        Task[] calls = [.. Enumerable.Range(0, 1_000).Select(_ => _reactor.ServeAsync(sink, (stream, _) => streams.Add(stream), CancellationToken.None))];
+        Task[] calls =
+        [
+            .. Enumerable
+                .Range(0, 1_000)
+                .Select(_ => _reactor.ServeAsync(sink, (stream, _) => streams.Add(stream), CancellationToken.None)),
+        ];
         _slow.Pump();
         int before = -1;
 

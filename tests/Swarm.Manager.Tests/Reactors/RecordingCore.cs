@@ -27,9 +27,7 @@ internal sealed class RecordingCore : IReactorCore
         View = view;
     }
 
-    public void StopLeading()
-    {
-    }
+    public void StopLeading() { }
 
     public void OnReset(IStoreReader view, DateTimeOffset now)
     {
@@ -43,7 +41,5 @@ internal sealed class RecordingCore : IReactorCore
         Changes.AddRange(changes);
     }
 
-    public void OnTimer(DateTimeOffset now)
-    {
-    }
+    public void OnTimer(DateTimeOffset now) { }
 }

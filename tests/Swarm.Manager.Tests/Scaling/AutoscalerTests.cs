@@ -17,25 +17,35 @@ public sealed class AutoscalerTests
     [InlineData("noise", 20)]
     [InlineData("bursts", 50)]
     public void Decide_Every15Seconds_EqualsThePublishedAlgorithm(string name, int seeds) => Assert.All(Enumerable.Range(1, seeds), seed =>
-    {
-        double[] curve = LoadSimulator.Curve(name, (ulong)seed);
+        {
+            double[] curve = LoadSimulator.Curve(name, (ulong)seed);
 
-        Assert.Equal(LoadSimulator.Play(curve, LoadSimulator.Published(), 15), LoadSimulator.Play(curve, LoadSimulator.Ours(), 15));
-    });
+            Assert.Equal(LoadSimulator.Play(curve, LoadSimulator.Published(), 15), LoadSimulator.Play(curve, LoadSimulator.Ours(), 15));
+        });
 
     [Fact]
     public void Page_HasTheResultsOfTheSimulator()
     {
-        string table = string.Join('\n', new[] { "step", "wave", "peak", "noise", "failed metric" }.Select(static name =>
-        {
-            double[] curve = LoadSimulator.Curve(name);
-            var ours = LoadSimulator.Measure(curve, LoadSimulator.Play(curve, LoadSimulator.Ours(), (int)ScalingCore.Interval.TotalSeconds));
-            var theirs = LoadSimulator.Measure(curve, LoadSimulator.Play(curve, LoadSimulator.Published(), 15));
-            return FormattableString.Invariant(
-                $"| {name} | {ours.SecondsShort} s / {theirs.SecondsShort} s | {ours.Excess:0.0} / {theirs.Excess:0.0} | {ours.Turns} / {theirs.Turns} |");
-        }));
+        string table = string.Join(
+            '\n',
+            new[] { "step", "wave", "peak", "noise", "failed metric" }.Select(static name =>
+            {
+                double[] curve = LoadSimulator.Curve(name);
+                var ours = LoadSimulator.Measure(
+                    curve,
+                    LoadSimulator.Play(curve, LoadSimulator.Ours(), (int)ScalingCore.Interval.TotalSeconds)
+                );
+                var theirs = LoadSimulator.Measure(curve, LoadSimulator.Play(curve, LoadSimulator.Published(), 15));
+                return FormattableString.Invariant(
+                    $"| {name} | {ours.SecondsShort} s / {theirs.SecondsShort} s | {ours.Excess:0.0} / {theirs.Excess:0.0} | {ours.Turns} / {theirs.Turns} |"
+                );
+            })
+        );
 
-        Assert.True(File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "scaling.md")).Contains(table, StringComparison.Ordinal), "\n" + table);
+        Assert.True(
+            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "scaling.md")).Contains(table, StringComparison.Ordinal),
+            "\n" + table
+        );
     }
 
     [Theory]
@@ -63,8 +73,11 @@ public sealed class AutoscalerTests
     [InlineData(true, 0, 1, 1)]
     [InlineData(false, 1, 1, 1)]
     [InlineData(false, 0, 0, 1)]
-    public void Decide_LastTask_StopsOnlyWithoutClientsAndWork(bool isInUse, double queue, int nodes, int expected) => Assert.Equal(
-        expected, Decide(0, 1, isInUse, new SourceLoad(Cpu, 3, 1, 0, IsTotal: false), new SourceLoad(Queue, queue, nodes, 0, IsTotal: true)));
+    public void Decide_LastTask_StopsOnlyWithoutClientsAndWork(bool isInUse, double queue, int nodes, int expected) =>
+        Assert.Equal(
+            expected,
+            Decide(0, 1, isInUse, new SourceLoad(Cpu, 3, 1, 0, IsTotal: false), new SourceLoad(Queue, queue, nodes, 0, IsTotal: true))
+        );
 
     [Fact]
     public void Decide_SeveralTimesInOnePeriod_LimitsTheirSum()
@@ -74,7 +87,9 @@ public sealed class AutoscalerTests
         List<int> course = [1];
         for (int second = 0; second <= 45; second += 5)
         {
-            course.Add(autoscaler.Decide(settings, course[^1], [new SourceLoad(Queue, 1000, 1, 0, true)], true, Start.AddSeconds(second)).Replicas);
+            course.Add(
+                autoscaler.Decide(settings, course[^1], [new SourceLoad(Queue, 1000, 1, 0, true)], true, Start.AddSeconds(second)).Replicas
+            );
             autoscaler.OnScaled(course[^2], course[^1], Start.AddSeconds(second));
         }
 
@@ -82,10 +97,26 @@ public sealed class AutoscalerTests
     }
 
     [Fact]
-    public void Decide_HugeValue_HasAShortReason() => Assert.Equal(
-        (3, "queue: 1e+308 for 1 task, the target is 10 for each task. This needs more tasks, but the maximum is 3"),
-        new Autoscaler(1, Start).Decide(new(1, 3, [Queue], TimeSpan.Zero, ""), 1, [new SourceLoad(Queue, 1e308, 1, 0, true)], true, Start));
+    public void Decide_HugeValue_HasAShortReason() =>
+        Assert.Equal(
+            (3, "queue: 1e+308 for 1 task, the target is 10 for each task. This needs more tasks, but the maximum is 3"),
+            new Autoscaler(1, Start).Decide(
+                new(1, 3, [Queue], TimeSpan.Zero, ""),
+                1,
+                [new SourceLoad(Queue, 1e308, 1, 0, true)],
+                true,
+                Start
+            )
+        );
 
-    private static int Decide(int min, int current, bool isInUse, params SourceLoad[] loads) => new Autoscaler(current, Start)
-        .Decide(new(min, 20, [.. loads.Select(static l => l.Target)], TimeSpan.FromMinutes(5), ""), current, loads, isInUse, Start.AddMinutes(5)).Replicas;
+    private static int Decide(int min, int current, bool isInUse, params SourceLoad[] loads) =>
+        new Autoscaler(current, Start)
+            .Decide(
+                new(min, 20, [.. loads.Select(static l => l.Target)], TimeSpan.FromMinutes(5), ""),
+                current,
+                loads,
+                isInUse,
+                Start.AddMinutes(5)
+            )
+            .Replicas;
 }

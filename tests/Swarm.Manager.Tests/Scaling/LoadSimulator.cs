@@ -20,15 +20,26 @@ internal static class LoadSimulator
     public static double[] Curve(string name, ulong seed = 1)
     {
         var random = new SeededRandom(seed);
-        return [.. Enumerable.Range(0, Seconds / 5).Select(static i => i * 5).Select(t => name switch
-        {
-            "step" => t is >= 305 and < 1205 ? 15.5 : 1.5,
-            "wave" => 9 - (7 * Math.Cos(t * Math.Tau / 1200)),
-            "peak" => t is >= 305 and < 365 ? 15.5 : 2.5,
-            "noise" => 8 * (0.75 + (0.5 * random.NextDouble())),
-            "failed metric" => t < 605 ? 9.5 : t < 1205 ? -9.5 : t < 1265 ? 2.5 : 9.5,
-            _ => 25 * Math.Pow(random.NextDouble(), 8) * (1.05 + Math.Sin(t / 200.0)),
-        })];
+        return
+        [
+            .. Enumerable
+                .Range(0, Seconds / 5)
+                .Select(static i => i * 5)
+                .Select(t =>
+                    name switch
+                    {
+                        "step" => t is >= 305 and < 1205 ? 15.5 : 1.5,
+                        "wave" => 9 - (7 * Math.Cos(t * Math.Tau / 1200)),
+                        "peak" => t is >= 305 and < 365 ? 15.5 : 2.5,
+                        "noise" => 8 * (0.75 + (0.5 * random.NextDouble())),
+                        "failed metric" => t < 605 ? 9.5
+                        : t < 1205 ? -9.5
+                        : t < 1265 ? 2.5
+                        : 9.5,
+                        _ => 25 * Math.Pow(random.NextDouble(), 8) * (1.05 + Math.Sin(t / 200.0)),
+                    }
+                ),
+        ];
     }
 
     /// <summary>Creates the rule of this project.</summary>
@@ -68,7 +79,8 @@ internal static class LoadSimulator
             int desired = isSkipped ? pods.Count : (int)Math.Ceiling(Math.Round(metrics.Count * ratio, 6));
             recommendations.Add((second, desired));
             int highest = recommendations.Where(r => r.Second > second - 300).Max(static r => r.Replicas);
-            int stabilized = desired > pods.Count ? Math.Min(desired, Math.Max(pods.Count + 4, pods.Count * 2)) : Math.Min(pods.Count, highest);
+            int stabilized =
+                desired > pods.Count ? Math.Min(desired, Math.Max(pods.Count + 4, pods.Count * 2)) : Math.Min(pods.Count, highest);
             return Math.Clamp(stabilized, Min, Max);
         };
     }
@@ -87,7 +99,15 @@ internal static class LoadSimulator
             {
                 // The first value of a task needs two measurements. A task cannot use more than three times its reservation.
                 int replicas = rule(
-                    t, [.. readyAt.Select(ready => ready > t ? double.NaN : ready == t || load < 0 ? (double?)null : Math.Min(300, load * Target / running))]);
+                    t,
+                    [
+                        .. readyAt.Select(ready =>
+                            ready > t ? double.NaN
+                            : ready == t || load < 0 ? (double?)null
+                            : Math.Min(300, load * Target / running)
+                        ),
+                    ]
+                );
                 readyAt = [.. readyAt.Concat(Enumerable.Repeat(t + StartSeconds, Max)).Take(replicas)];
             }
 
@@ -104,6 +124,7 @@ internal static class LoadSimulator
         return (
             5 * course.Where((c, i) => Math.Abs(curve[i]) > 1.1 * c.Running).Count(),
             course.Select((c, i) => Math.Max(0, c.Replicas - Math.Max(Min, Math.Ceiling(Math.Abs(curve[i]))))).Average(),
-            directions.Zip(directions.Skip(1)).Count(static d => d.First != d.Second));
+            directions.Zip(directions.Skip(1)).Count(static d => d.First != d.Second)
+        );
     }
 }

@@ -48,7 +48,14 @@ public sealed class LoadTableTests : IAsyncDisposable
             _spec.Annotations.Labels[DeployedReplicas.DeclarationLabel] = "1.0.0 digest";
         }
 
-        var load = new ServiceLoad { ServiceId = "web", Values = { new LoadValue { Source = "metric=web", Value = 900 } } };
+        var load = new ServiceLoad
+        {
+            ServiceId = "web",
+            Values =
+            {
+                new LoadValue { Source = "metric=web", Value = 900 },
+            },
+        };
         _table.Add("n1", load, _spec, Settings, _world.View, Start);
 
         Assert.Equal(total, (int)_table.Read(Settings.Targets[0], Settings, [], 0).Load.Sum);
@@ -108,6 +115,17 @@ public sealed class LoadTableTests : IAsyncDisposable
         return _nodes;
     }
 
-    private void Report(string node, ulong version, ulong open = 0) => _table.Add(
-        node, new ServiceLoad { TargetsVersion = version, Traffic = new() { OpenConnections = open } }, _spec, Settings, _world.View, Start);
+    private void Report(string node, ulong version, ulong open = 0) =>
+        _table.Add(
+            node,
+            new ServiceLoad
+            {
+                TargetsVersion = version,
+                Traffic = new() { OpenConnections = open },
+            },
+            _spec,
+            Settings,
+            _world.View,
+            Start
+        );
 }

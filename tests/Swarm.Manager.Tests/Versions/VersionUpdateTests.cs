@@ -41,10 +41,9 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     public void NewVersion_UpdateFails_IsRolledBackAndNotTriedAgain()
     {
         CreateSecret(_world, 1);
-        string id = CreateService(_world, "web", follows: true, static s => s.Update = new UpdateConfig
-        {
-            FailureAction = UpdateConfig.Types.FailureAction.Rollback,
-        });
+        string id = CreateService(_world, "web", follows: true, static s =>
+            s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Rollback }
+        );
         _world.OnRun = static t => SecretOf(t) == "password-2" ? TaskState.Failed : TaskState.Running;
         CreateSecret(_world, 2);
         _world.Advance(120);
@@ -115,29 +114,43 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         int writes = _world.Writes;
         var annotations = new Annotations();
         new DataVersion("password", 2).ApplyTo(annotations);
-        _world.Do(tx => tx.Create(new Config { Id = "config-2", Spec = new ConfigSpec { Annotations = annotations } }));
+        _world.Do(tx =>
+            tx.Create(
+                new Config
+                {
+                    Id = "config-2",
+                    Spec = new ConfigSpec { Annotations = annotations },
+                }
+            )
+        );
 
         Assert.Equal(writes + 1, _world.Writes);
         Assert.Equal("password-1", SecretOf(_world.Running(id)[0]));
     }
 
     [Fact]
-    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderFinishesTheUpdate() => new LeaderKills
-    {
-        Before = static world =>
+    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderFinishesTheUpdate() =>
+        new LeaderKills
         {
-            CreateSecret(world, 1);
-            CreateService(world, "web", follows: true);
-            world.Advance(10);
-        },
-        Command = static world => CreateSecret(world, 2),
-    }.RunAsync(static (world, where) =>
-    {
-        List<ClusterTask> running = world.Running("svc-web");
-        Assert.True(running.Count == 3 && running.All(static t => SecretOf(t) == "password-2"), $"{where}: a task has the old secret");
-        IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(world.View, world.Service("svc-web"));
-        Assert.True(history.Count == 2, $"{where}: the history has {history.Count} specs");
-    });
+            Before = static world =>
+            {
+                CreateSecret(world, 1);
+                CreateService(world, "web", follows: true);
+                world.Advance(10);
+            },
+            Command = static world => CreateSecret(world, 2),
+        }.RunAsync(
+            static (world, where) =>
+            {
+                List<ClusterTask> running = world.Running("svc-web");
+                Assert.True(
+                    running.Count == 3 && running.All(static t => SecretOf(t) == "password-2"),
+                    $"{where}: a task has the old secret"
+                );
+                IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(world.View, world.Service("svc-web"));
+                Assert.True(history.Count == 2, $"{where}: the history has {history.Count} specs");
+            }
+        );
 
     private static string SecretOf(ClusterTask task) => task.Spec.Container.Secrets[0].SecretId;
 
@@ -145,11 +158,15 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     {
         var annotations = new Annotations();
         new DataVersion("password", version).ApplyTo(annotations);
-        world.Do(tx => tx.Create(new Secret
-        {
-            Id = id ?? $"password-{version}",
-            Spec = new SecretSpec { Annotations = annotations, Data = ByteString.CopyFromUtf8($"data {version}") },
-        }));
+        world.Do(tx =>
+            tx.Create(
+                new Secret
+                {
+                    Id = id ?? $"password-{version}",
+                    Spec = new SecretSpec { Annotations = annotations, Data = ByteString.CopyFromUtf8($"data {version}") },
+                }
+            )
+        );
     }
 
     private static string CreateService(World world, string name, bool follows, Action<ServiceSpec>? change = null)
@@ -160,14 +177,14 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         }
 
         string id = world.CreateService(TestSpecs.Replicated(name, 3, spec =>
-        {
-            spec.Task.Container.Secrets.Add(new SecretReference { SecretId = "password-1", SecretName = "password" });
-            change?.Invoke(spec);
-            if (follows)
             {
-                spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
-            }
-        }));
+                spec.Task.Container.Secrets.Add(new SecretReference { SecretId = "password-1", SecretName = "password" });
+                change?.Invoke(spec);
+                if (follows)
+                {
+                    spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
+                }
+            }));
         world.RunAgents();
         return id;
     }
@@ -180,9 +197,10 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     }
 
     // Changes a service as the control API does.
-    private void Update(string id, Func<ServiceSpec, ServiceSpec> change) => _world.Do(tx =>
-    {
-        Service service = tx.Get<Service>(id)!;
-        tx.Update(RevisionHistory.ChangeSpec(tx, service, change(service.Spec)));
-    });
+    private void Update(string id, Func<ServiceSpec, ServiceSpec> change) =>
+        _world.Do(tx =>
+        {
+            Service service = tx.Get<Service>(id)!;
+            tx.Update(RevisionHistory.ChangeSpec(tx, service, change(service.Spec)));
+        });
 }

@@ -20,17 +20,21 @@ public sealed class VolumeTests : IAsyncDisposable
     {
         AddNode("n1");
         AddNode("n2");
-        _world.Do(static tx => tx.Create(new Volume
-        {
-            Id = VolumeId,
-            Spec = new VolumeSpec
-            {
-                Annotations = new Annotations { Name = "data" },
-                Driver = new Driver { Name = "nfs" },
-                AccessMode = new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() },
-            },
-            VolumeInfo = new VolumeInfo { VolumeId = "plugin-volume" },
-        }));
+        _world.Do(static tx =>
+            tx.Create(
+                new Volume
+                {
+                    Id = VolumeId,
+                    Spec = new VolumeSpec
+                    {
+                        Annotations = new Annotations { Name = "data" },
+                        Driver = new Driver { Name = "nfs" },
+                        AccessMode = new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() },
+                    },
+                    VolumeInfo = new VolumeInfo { VolumeId = "plugin-volume" },
+                }
+            )
+        );
     }
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
@@ -99,8 +103,7 @@ public sealed class VolumeTests : IAsyncDisposable
 
         _world.RemoveNode(node);
 
-        Assert.Contains(
-            _world.View.Get<Volume>(VolumeId)!.PublishStatus, s => s.NodeId == node && s.State == State.PendingUnpublish);
+        Assert.Contains(_world.View.Get<Volume>(VolumeId)!.PublishStatus, s => s.NodeId == node && s.State == State.PendingUnpublish);
     }
 
     [Fact]
@@ -144,7 +147,8 @@ public sealed class VolumeTests : IAsyncDisposable
     [Fact]
     public async Task LeaderDiedBeforeTheRelease_TheNextLeaderReleasesTheVolume()
     {
-        Volume volume = _world.View.Get<Volume>(VolumeId)!
+        Volume volume = _world
+            .View.Get<Volume>(VolumeId)!
             .WithStatus("n1", new VolumePublishStatus { NodeId = "n1", State = State.Published });
         StoreView stored = StoreView.FromObjects(_world.View.Index, [.. _world.View.All<Node>(), .. _world.View.All<Cluster>(), volume]);
 
@@ -153,11 +157,17 @@ public sealed class VolumeTests : IAsyncDisposable
         Assert.Equal(State.PendingNodeUnpublish, Assert.Single(next.View.Get<Volume>(VolumeId)!.PublishStatus).State);
     }
 
-    private void AddNode(string id) => _world.AddNode(
-        id, node => node.Description.CsiInfo.Add(new NodeCSIInfo { PluginName = "nfs", NodeId = "csi-" + id }));
+    private void AddNode(string id) =>
+        _world.AddNode(id, node => node.Description.CsiInfo.Add(new NodeCSIInfo { PluginName = "nfs", NodeId = "csi-" + id }));
 
     private string CreateService() => _world.CreateService(TestSpecs.Replicated("db", 1, static s => s.Task.Container.Mounts.Add(
-        new Mount { Type = Mount.Types.Type.Cluster, Source = "data", Target = "/data" })));
+                    new Mount
+                    {
+                        Type = Mount.Types.Type.Cluster,
+                        Source = "data",
+                        Target = "/data",
+                    }
+                )));
 
     private (string NodeId, State State)? Status() =>
         _world.View.Get<Volume>(VolumeId)!.PublishStatus.SingleOrDefault() is { } status ? (status.NodeId, status.State) : null;
@@ -165,16 +175,18 @@ public sealed class VolumeTests : IAsyncDisposable
     private void SetState(State state) => SetStatus(status => status.WithState(state));
 
     // The plugin and the node do this in a real cluster.
-    private void SetStatus(Func<VolumePublishStatus, VolumePublishStatus>? change) => _world.Do(tx =>
-    {
-        Volume volume = tx.Get<Volume>(VolumeId)!;
-        VolumePublishStatus status = volume.PublishStatus.Single();
-        tx.Update(volume.WithStatus(status.NodeId, change?.Invoke(status)));
-    });
+    private void SetStatus(Func<VolumePublishStatus, VolumePublishStatus>? change) =>
+        _world.Do(tx =>
+        {
+            Volume volume = tx.Get<Volume>(VolumeId)!;
+            VolumePublishStatus status = volume.PublishStatus.Single();
+            tx.Update(volume.WithStatus(status.NodeId, change?.Invoke(status)));
+        });
 
-    private void SetAvailability(Availability availability) => _world.Do(tx =>
-    {
-        Volume volume = tx.Get<Volume>(VolumeId)!;
-        tx.Update(volume.WithSpec(volume.Spec.WithAvailability(availability)));
-    });
+    private void SetAvailability(Availability availability) =>
+        _world.Do(tx =>
+        {
+            Volume volume = tx.Get<Volume>(VolumeId)!;
+            tx.Update(volume.WithSpec(volume.Spec.WithAvailability(availability)));
+        });
 }

@@ -19,7 +19,13 @@ public sealed class VolumesCoreTests
         foreach (string id in (string[])["n1", "n2"])
         {
             Node node = TestObjects.Node(id);
-            node.Description = new NodeDescription { CsiInfo = { new NodeCSIInfo { PluginName = "nfs", NodeId = "plugin-" + id } } };
+            node.Description = new NodeDescription
+            {
+                CsiInfo =
+                {
+                    new NodeCSIInfo { PluginName = "nfs", NodeId = "plugin-" + id },
+                },
+            };
             _state.Put(node);
         }
     }
@@ -36,9 +42,9 @@ public sealed class VolumesCoreTests
         Assert.Empty(TakeCalls());
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingPublish)));
-        VolumeCall attach = Succeed(
-            VolumeActionKind.Publish,
-            static tx => VolumeWrites.SetPublished(tx, new(VolumeActionKind.Publish, "v1", "n1"), new Dictionary<string, string>()));
+        VolumeCall attach = Succeed(VolumeActionKind.Publish, static tx =>
+            VolumeWrites.SetPublished(tx, new(VolumeActionKind.Publish, "v1", "n1"), new Dictionary<string, string>())
+        );
         Assert.Equal("plugin-n1", attach.PluginNodeId);
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingNodeUnpublish)).WithPendingDelete(true));

@@ -15,9 +15,7 @@ internal sealed class FollowedLog : IProposer
 
     public void Propose(StoreProposal proposal) => throw new InvalidOperationException("A follower cannot propose entries.");
 
-    public void StepDown(ulong term, string reason)
-    {
-    }
+    public void StepDown(ulong term, string reason) { }
 
     public void Commit(params StoreAction[] actions) =>
         _listener!.EntryCommitted(++Last, 7, new InternalRaftRequest { Id = Last, Action = { actions.Select(static a => a.Clone()) } });

@@ -15,81 +15,87 @@ public sealed class WatchServiceTests : IAsyncDisposable
     private const WatchActionKind All = WatchActionCreate | WatchActionUpdate | WatchActionRemove;
 
     private readonly FollowedLog _log = new();
-    private readonly CancellationTokenSource _caller = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
+    private readonly CancellationTokenSource _caller = CancellationTokenSource.CreateLinkedTokenSource(
+        TestContext.Current.CancellationToken
+    );
     private StoreWriter? _writer;
     private WatchService? _service;
 
     [Fact]
-    public async Task Watch_OverAnyHistory_TellsEachChangeOnceAndInOrder_OrEnds() => await Gen.ULong.SampleAsync(
-        async seed =>
-        {
-            var random = new SeededRandom(seed);
-            await using var one = new WatchServiceTests();
-            await one.StartAsync(new WatchOptions { MaxHistory = 8 });
-            var told = new List<(ulong Index, WatchActionKind Action, string Id)>();
-            var ids = new SortedSet<string>(StringComparer.Ordinal);
-            ulong lastSnapshot = 0;
-            var watches = new List<(ulong From, ulong Known, WatchStream Stream, Task Call)>();
-            for (int step = 0; step < 40; step++)
+    public async Task Watch_OverAnyHistory_TellsEachChangeOnceAndInOrder_OrEnds() =>
+        await Gen.ULong.SampleAsync(
+            async seed =>
             {
-                switch (random.NextUInt64() % 8)
+                var random = new SeededRandom(seed);
+                await using var one = new WatchServiceTests();
+                await one.StartAsync(new WatchOptions { MaxHistory = 8 });
+                var told = new List<(ulong Index, WatchActionKind Action, string Id)>();
+                var ids = new SortedSet<string>(StringComparer.Ordinal);
+                ulong lastSnapshot = 0;
+                var watches = new List<(ulong From, ulong Known, WatchStream Stream, Task Call)>();
+                for (int step = 0; step < 40; step++)
                 {
-                    case 0:
-                        (WatchStream stream, Task call) = one.Watch(new WatchRequest());
-                        await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
-                        ulong from = stream.Messages[0].Version.Index;
-                        Assert.Equal(one._log.Last, from);
-                        watches.Add((from, from, stream, call));
-                        break;
-                    case 1:
-                        ulong back = one._log.Last - Math.Min(one._log.Last, random.NextUInt64() % 14);
-                        (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = back } });
-                        await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
-                        watches.Add((back, back, stream, call));
-                        break;
-                    case 2 when random.NextUInt64() % 3 == 0:
-                        ids = ["s" + step];
-                        one._log.Install(new StoreSnapshot { Configs = { Config("s" + step, "x") } }, 1 + (random.NextUInt64() % 3));
-                        lastSnapshot = one._log.Last;
-                        break;
-                    default:
-                        one._log.Commit([.. Change(random, ids, one._log.Last + 1, told)]);
-                        break;
-                }
-
-                await one.WaitForHistoryAsync();
-            }
-
-            // Entries without changes create no messages. So commit one more change that all watches receive.
-            one._log.Commit(Create(Config("last", "x")));
-            told.Add((one._log.Last, WatchActionCreate, "last"));
-            foreach ((ulong from, _, WatchStream stream, Task call) in watches)
-            {
-                bool ends = from < lastSnapshot;
-                if (ends)
-                {
-                    Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
-                }
-                else
-                {
-                    await Task.WhenAny(stream.WaitUntilAsync(one._log.Last), call);
-                    if (call.IsFaulted)
+                    switch (random.NextUInt64() % 8)
                     {
-                        // A watch is rejected only if its version is older than the history. The rejection is immediate.
-                        Assert.Empty(stream.Messages);
-                        Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
-                        continue;
+                        case 0:
+                            (WatchStream stream, Task call) = one.Watch(new WatchRequest());
+                            await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
+                            ulong from = stream.Messages[0].Version.Index;
+                            Assert.Equal(one._log.Last, from);
+                            watches.Add((from, from, stream, call));
+                            break;
+                        case 1:
+                            ulong back = one._log.Last - Math.Min(one._log.Last, random.NextUInt64() % 14);
+                            (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = back } });
+                            await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
+                            watches.Add((back, back, stream, call));
+                            break;
+                        case 2 when random.NextUInt64() % 3 == 0:
+                            ids = ["s" + step];
+                            one._log.Install(new StoreSnapshot { Configs = { Config("s" + step, "x") } }, 1 + (random.NextUInt64() % 3));
+                            lastSnapshot = one._log.Last;
+                            break;
+                        default:
+                            one._log.Commit([.. Change(random, ids, one._log.Last + 1, told)]);
+                            break;
                     }
+
+                    await one.WaitForHistoryAsync();
                 }
 
-                (ulong, WatchActionKind, string)[] got =
-                    [.. stream.Messages.SelectMany(static m => m.Events.Select(e => (m.Version.Index, e.Action, e.Object.Config.Id)))];
-                (ulong, WatchActionKind, string)[] want = [.. told.Where(t => t.Index > from).Take(got.Length)];
-                Assert.Equal(want, got);
-                Assert.True(ends || got[^1] == (one._log.Last, WatchActionCreate, "last"));
-            }
-        },
-        iter: 40);
+                // Entries without changes create no messages. So commit one more change that all watches receive.
+                one._log.Commit(Create(Config("last", "x")));
+                told.Add((one._log.Last, WatchActionCreate, "last"));
+                foreach ((ulong from, _, WatchStream stream, Task call) in watches)
+                {
+                    bool ends = from < lastSnapshot;
+                    if (ends)
+                    {
+                        Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
+                    }
+                    else
+                    {
+                        await Task.WhenAny(stream.WaitUntilAsync(one._log.Last), call);
+                        if (call.IsFaulted)
+                        {
+                            // A watch is rejected only if its version is older than the history. The rejection is immediate.
+                            Assert.Empty(stream.Messages);
+                            Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
+                            continue;
+                        }
+                    }
+
+                    (ulong, WatchActionKind, string)[] got =
+                    [
+                        .. stream.Messages.SelectMany(static m => m.Events.Select(e => (m.Version.Index, e.Action, e.Object.Config.Id))),
+                    ];
+                    (ulong, WatchActionKind, string)[] want = [.. told.Where(t => t.Index > from).Take(got.Length)];
+                    Assert.Equal(want, got);
+                    Assert.True(ends || got[^1] == (one._log.Last, WatchActionCreate, "last"));
+                }
+            },
+            iter: 40
+        );
 
     [Fact]
     public async Task Watch_ResumedFromBeforeASnapshot_IsAborted_AndFromAfterIt_Continues()
@@ -169,11 +175,24 @@ public sealed class WatchServiceTests : IAsyncDisposable
         await StartAsync();
         (WatchStream stream, _) = Watch(new WatchRequest { IncludeOldObject = true });
         await stream.WaitUntilAsync(static m => m.Count > 0);
-        var secret = new Secret { Id = "s", Spec = new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("hush") } };
-        var cluster = new Cluster { Id = "c", RootCa = new RootCA { CaKey = ByteString.CopyFromUtf8("hush") } };
+        var secret = new Secret
+        {
+            Id = "s",
+            Spec = new SecretSpec
+            {
+                Annotations = new Annotations { Name = "pw" },
+                Data = ByteString.CopyFromUtf8("hush"),
+            },
+        };
+        var cluster = new Cluster
+        {
+            Id = "c",
+            RootCa = new RootCA { CaKey = ByteString.CopyFromUtf8("hush") },
+        };
         _log.Commit(
             new StoreAction { Action = StoreActionKind.StoreActionCreate, Secret = secret },
-            new StoreAction { Action = StoreActionKind.StoreActionCreate, Cluster = cluster });
+            new StoreAction { Action = StoreActionKind.StoreActionCreate, Cluster = cluster }
+        );
         _log.Commit(new StoreAction { Action = StoreActionKind.StoreActionUpdate, Secret = secret.WithInternal(true) });
         await stream.WaitUntilAsync(2);
 
@@ -199,27 +218,61 @@ public sealed class WatchServiceTests : IAsyncDisposable
         Assert.Equal([1UL, 1, 2], stream.Messages.Skip(1).Select(static m => m.Version.Index));
     }
 
-    public static TheoryData<string, WatchRequest.Types.WatchEntry, string> Filters => new()
-    {
-        { "kind", Entry("service"), "s1 s2" },
-        { "action", Entry("task", WatchActionRemove), "" },
-        { "id", Entry("task", All, new SelectBy { Id = "t2" }), "t2" },
-        { "id prefix", Entry("task", All, new SelectBy { IdPrefix = "t" }), "t1 t2" },
-        { "name", Entry("service", All, new SelectBy { Name = "WEB" }), "s1" },
-        { "name prefix", Entry("service", All, new SelectBy { NamePrefix = "d" }), "s2" },
-        { "custom", Entry("service", All, new SelectBy { Custom = new SelectByCustom { Index = "tier", Value = "front" } }), "s1" },
-        { "custom prefix", Entry("service", All, new SelectBy { CustomPrefix = new SelectByCustom { Index = "tier", Value = "b" } }), "s2" },
-        { "service", Entry("task", All, new SelectBy { ServiceId = "s1" }), "t1" },
-        { "node", Entry("task", All, new SelectBy { NodeId = "n1" }), "t1 t2" },
-        { "slot", Entry("task", All, new SelectBy { Slot = new SelectBySlot { ServiceId = "s2", Slot = 4 } }), "t2" },
-        { "desired", Entry("task", All, new SelectBy { DesiredState = TaskState.Running }), "t1" },
-        { "role", Entry("node", All, new SelectBy { Role = NodeRole.Manager }), "n1" },
-        { "membership", Entry("node", All, new SelectBy { Membership = NodeSpec.Types.Membership.Accepted }), "n1" },
-        { "kind of resources", Entry("disk"), "r1" },
-        { "all resources", Entry("resource"), "r1 r2" },
-        { "resources by kind", Entry("resource", All, new SelectBy { Kind = "tape" }), "r2" },
-        { "all filters must match", Entry("task", All, new SelectBy { NodeId = "n1" }, new SelectBy { ServiceId = "s2" }), "t2" },
-    };
+    public static TheoryData<string, WatchRequest.Types.WatchEntry, string> Filters =>
+        new()
+        {
+            { "kind", Entry("service"), "s1 s2" },
+            { "action", Entry("task", WatchActionRemove), "" },
+            { "id", Entry("task", All, new SelectBy { Id = "t2" }), "t2" },
+            { "id prefix", Entry("task", All, new SelectBy { IdPrefix = "t" }), "t1 t2" },
+            { "name", Entry("service", All, new SelectBy { Name = "WEB" }), "s1" },
+            { "name prefix", Entry("service", All, new SelectBy { NamePrefix = "d" }), "s2" },
+            {
+                "custom",
+                Entry(
+                    "service",
+                    All,
+                    new SelectBy
+                    {
+                        Custom = new SelectByCustom { Index = "tier", Value = "front" },
+                    }
+                ),
+                "s1"
+            },
+            {
+                "custom prefix",
+                Entry(
+                    "service",
+                    All,
+                    new SelectBy
+                    {
+                        CustomPrefix = new SelectByCustom { Index = "tier", Value = "b" },
+                    }
+                ),
+                "s2"
+            },
+            { "service", Entry("task", All, new SelectBy { ServiceId = "s1" }), "t1" },
+            { "node", Entry("task", All, new SelectBy { NodeId = "n1" }), "t1 t2" },
+            {
+                "slot",
+                Entry(
+                    "task",
+                    All,
+                    new SelectBy
+                    {
+                        Slot = new SelectBySlot { ServiceId = "s2", Slot = 4 },
+                    }
+                ),
+                "t2"
+            },
+            { "desired", Entry("task", All, new SelectBy { DesiredState = TaskState.Running }), "t1" },
+            { "role", Entry("node", All, new SelectBy { Role = NodeRole.Manager }), "n1" },
+            { "membership", Entry("node", All, new SelectBy { Membership = NodeSpec.Types.Membership.Accepted }), "n1" },
+            { "kind of resources", Entry("disk"), "r1" },
+            { "all resources", Entry("resource"), "r1 r2" },
+            { "resources by kind", Entry("resource", All, new SelectBy { Kind = "tape" }), "r2" },
+            { "all filters must match", Entry("task", All, new SelectBy { NodeId = "n1" }, new SelectBy { ServiceId = "s2" }), "t2" },
+        };
 
     [Theory]
     [MemberData(nameof(Filters))]
@@ -230,7 +283,14 @@ public sealed class WatchServiceTests : IAsyncDisposable
         (WatchStream stream, _) = Watch(new WatchRequest { Entries = { entry, Entry("volume") } });
         await stream.WaitUntilAsync(static m => m.Count > 0);
 
-        _log.Commit([.. Objects().Select(ToAction), new StoreAction { Action = StoreActionKind.StoreActionCreate, Volume = new Volume { Id = "end" } }]);
+        _log.Commit([
+            .. Objects().Select(ToAction),
+            new StoreAction
+            {
+                Action = StoreActionKind.StoreActionCreate,
+                Volume = new Volume { Id = "end" },
+            },
+        ]);
         await stream.WaitUntilAsync(1);
 
         string[] told = [.. stream.Messages.SelectMany(static m => m.Events).Select(static e => Id(e.Object))];
@@ -286,18 +346,32 @@ public sealed class WatchServiceTests : IAsyncDisposable
     }
 
     private static WatchRequest.Types.WatchEntry Entry(string kind, WatchActionKind action = All, params SelectBy[] filters) =>
-        new() { Kind = kind, Action = action, Filters = { filters } };
+        new()
+        {
+            Kind = kind,
+            Action = action,
+            Filters = { filters },
+        };
 
-    private static Config Config(string id, string name, int bytes = 0) => new()
-    {
-        Id = id,
-        Spec = new ConfigSpec { Annotations = new Annotations { Name = name + id }, Data = ByteString.CopyFrom(new byte[bytes]) },
-    };
+    private static Config Config(string id, string name, int bytes = 0) =>
+        new()
+        {
+            Id = id,
+            Spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = name + id },
+                Data = ByteString.CopyFrom(new byte[bytes]),
+            },
+        };
 
     private static StoreAction Create(Config config) => new() { Action = StoreActionKind.StoreActionCreate, Config = config };
 
     private static List<StoreAction> Change(
-        SeededRandom random, SortedSet<string> ids, ulong index, List<(ulong Index, WatchActionKind Action, string Id)> told)
+        SeededRandom random,
+        SortedSet<string> ids,
+        ulong index,
+        List<(ulong Index, WatchActionKind Action, string Id)> told
+    )
     {
         var actions = new List<StoreAction>();
         for (ulong n = random.NextUInt64() % 4; n > 0; n--)
@@ -305,10 +379,20 @@ public sealed class WatchServiceTests : IAsyncDisposable
             string id = "c" + (random.NextUInt64() % 6);
             bool isThere = ids.Contains(id);
             bool removes = isThere && random.NextUInt64() % 2 == 0;
-            StoreActionKind kind = removes ? StoreActionKind.StoreActionRemove
-                : isThere ? StoreActionKind.StoreActionUpdate : StoreActionKind.StoreActionCreate;
+            StoreActionKind kind =
+                removes ? StoreActionKind.StoreActionRemove
+                : isThere ? StoreActionKind.StoreActionUpdate
+                : StoreActionKind.StoreActionCreate;
             actions.Add(new StoreAction { Action = kind, Config = Config(id, "n") });
-            told.Add((index, removes ? WatchActionRemove : isThere ? WatchActionUpdate : WatchActionCreate, id));
+            told.Add(
+                (
+                    index,
+                    removes ? WatchActionRemove
+                    : isThere ? WatchActionUpdate
+                    : WatchActionCreate,
+                    id
+                )
+            );
             _ = removes ? ids.Remove(id) : ids.Add(id);
         }
 
@@ -317,17 +401,70 @@ public sealed class WatchServiceTests : IAsyncDisposable
 
     private static IEnumerable<IStoreObject> Objects()
     {
-        Annotations Named(string name, string tier) => new() { Name = name, Indices = { new IndexEntry { Key = "tier", Val = tier } } };
-        yield return new Node { Id = "n1", Role = NodeRole.Manager, Spec = new NodeSpec { Membership = NodeSpec.Types.Membership.Accepted } };
+        Annotations Named(string name, string tier) =>
+            new()
+            {
+                Name = name,
+                Indices =
+                {
+                    new IndexEntry { Key = "tier", Val = tier },
+                },
+            };
+        yield return new Node
+        {
+            Id = "n1",
+            Role = NodeRole.Manager,
+            Spec = new NodeSpec { Membership = NodeSpec.Types.Membership.Accepted },
+        };
         yield return new Node { Id = "n2" };
-        yield return new Service { Id = "s1", Spec = new ServiceSpec { Annotations = Named("web", "front") } };
-        yield return new Service { Id = "s2", Spec = new ServiceSpec { Annotations = Named("db", "back") } };
-        yield return new ClusterTask { Id = "t1", ServiceId = "s1", NodeId = "n1", Slot = 3, DesiredState = TaskState.Running };
-        yield return new ClusterTask { Id = "t2", ServiceId = "s2", NodeId = "n1", Slot = 4, DesiredState = TaskState.Shutdown };
-        yield return new Api.Objects.Extension { Id = "e1", Annotations = new Annotations { Name = "disk" } };
-        yield return new Api.Objects.Extension { Id = "e2", Annotations = new Annotations { Name = "tape" } };
-        yield return new Resource { Id = "r1", Kind = "disk", Annotations = new Annotations { Name = "r1" } };
-        yield return new Resource { Id = "r2", Kind = "tape", Annotations = new Annotations { Name = "r2" } };
+        yield return new Service
+        {
+            Id = "s1",
+            Spec = new ServiceSpec { Annotations = Named("web", "front") },
+        };
+        yield return new Service
+        {
+            Id = "s2",
+            Spec = new ServiceSpec { Annotations = Named("db", "back") },
+        };
+        yield return new ClusterTask
+        {
+            Id = "t1",
+            ServiceId = "s1",
+            NodeId = "n1",
+            Slot = 3,
+            DesiredState = TaskState.Running,
+        };
+        yield return new ClusterTask
+        {
+            Id = "t2",
+            ServiceId = "s2",
+            NodeId = "n1",
+            Slot = 4,
+            DesiredState = TaskState.Shutdown,
+        };
+        yield return new Api.Objects.Extension
+        {
+            Id = "e1",
+            Annotations = new Annotations { Name = "disk" },
+        };
+        yield return new Api.Objects.Extension
+        {
+            Id = "e2",
+            Annotations = new Annotations { Name = "tape" },
+        };
+        yield return new Resource
+        {
+            Id = "r1",
+            Kind = "disk",
+            Annotations = new Annotations { Name = "r1" },
+        };
+        yield return new Resource
+        {
+            Id = "r2",
+            Kind = "tape",
+            Annotations = new Annotations { Name = "r2" },
+        };
     }
 
     private static StoreAction ToAction(IStoreObject o)

@@ -53,7 +53,10 @@ public sealed class ConntrackClientTests : IDisposable
         Assert.Equal(new ConntrackTuple(ProtocolType.Udp, (IPEndPoint)client.LocalEndPoint!, service), flow.Original);
         Assert.Equal(new ConntrackTuple(ProtocolType.Udp, (IPEndPoint)first.LocalEndPoint!, (IPEndPoint)client.LocalEndPoint!), flow.Reply);
         Assert.Equal(7U, flow.Mark);
-        Assert.Equal(ConntrackStatus.DestinationTranslated, flow.Status & (ConntrackStatus.DestinationTranslated | ConntrackStatus.SeenReply));
+        Assert.Equal(
+            ConntrackStatus.DestinationTranslated,
+            flow.Status & (ConntrackStatus.DestinationTranslated | ConntrackStatus.SeenReply)
+        );
 
         // The rule now leads to another server, but the tracked connection still uses the old one.
         LeadTo(second);
@@ -121,21 +124,25 @@ public sealed class ConntrackClientTests : IDisposable
         }
     }
 
-    private Socket Bound(IPAddress address, int port) => _namespace.Run(() =>
-    {
-        var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-        socket.Bind(new IPEndPoint(address, port));
-        return socket;
-    });
+    private Socket Bound(IPAddress address, int port) =>
+        _namespace.Run(() =>
+        {
+            var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, port));
+            return socket;
+        });
 
     private void LeadTo(Socket server)
     {
         IPAddress address = ((IPEndPoint)server.LocalEndPoint!).Address;
         bool isV6 = address.AddressFamily == AddressFamily.InterNetworkV6;
         string rule = $"{(isV6 ? "ip6" : "ip")} daddr {Address(isV6, 100)} udp dport {Port} ct mark set 7 dnat to {address}";
-        new NftClient(_namespace).Apply(new NftTable(isV6 ? NftFamily.IPv6 : NftFamily.IPv4, "balance",
-        [
-            new NftChain("out", [rule]) { Hook = new("nat", "output", -100) },
-        ]));
+        new NftClient(_namespace).Apply(
+            new NftTable(
+                isV6 ? NftFamily.IPv6 : NftFamily.IPv4,
+                "balance",
+                [new NftChain("out", [rule]) { Hook = new("nat", "output", -100) }]
+            )
+        );
     }
 }

@@ -22,7 +22,8 @@ public sealed class DnsAllocationTests
         var zone = new DnsZone([new DnsNetwork("n", [new DnsService("web", []) { VirtualAddresses = [IPAddress.Parse("10.0.0.1")] }])]);
         await using var host = new DnsHost(zone);
         using Socket client = host.Connect(ProtocolType.Udp);
-        byte[] question = DnsText.Query("web"), answer = new byte[512];
+        byte[] question = DnsText.Query("web"),
+            answer = new byte[512];
         Ask(client, question, answer);
         long before = GC.GetTotalAllocatedBytes(precise: true);
         Ask(client, question, answer);

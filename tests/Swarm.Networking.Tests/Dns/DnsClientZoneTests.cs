@@ -15,7 +15,9 @@ public sealed class DnsClientZoneTests
         IPAddress known = IPAddress.Parse("127.0.0.2");
         host.Server.ClientZones = new Dictionary<IPAddress, DnsZone> { [known] = ZoneWith("10.0.0.2") };
 
-        foreach ((IPAddress client, string address) in ((IPAddress, string)[])[(known, "10.0.0.2"), (IPAddress.Parse("127.0.0.3"), "10.0.0.1")])
+        foreach (
+            (IPAddress client, string address) in ((IPAddress, string)[])[(known, "10.0.0.2"), (IPAddress.Parse("127.0.0.3"), "10.0.0.1")]
+        )
         {
             using Socket udp = host.Connect(ProtocolType.Udp, client);
             await udp.SendAsync(DnsText.Query("web"));

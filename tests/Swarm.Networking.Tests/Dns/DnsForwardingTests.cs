@@ -8,7 +8,9 @@ namespace Swarm.Networking.Tests.Dns;
 public sealed class DnsForwardingTests : IDisposable
 {
     private static readonly DnsZone Zone = new(
-        [new DnsNetwork("backend", [new DnsService("web", []) { VirtualAddresses = [IPAddress.Parse("10.0.1.2")] }])], "swarm.internal");
+        [new DnsNetwork("backend", [new DnsService("web", []) { VirtualAddresses = [IPAddress.Parse("10.0.1.2")] }])],
+        "swarm.internal"
+    );
 
     private readonly FakeUpstream _first = new();
     private readonly FakeUpstream _second = new();
@@ -170,7 +172,12 @@ public sealed class DnsForwardingTests : IDisposable
     public async Task Server_ThatIsSetToAskItself_NoticesIt()
     {
         (Socket udp, Socket tcp) = DnsServer.Listen(new IPEndPoint(IPAddress.Loopback, 0));
-        await using var server = new DnsServer(udp, tcp, Zone, DnsHost.Options(o => (o.Upstreams, o.Time) = ([(IPEndPoint)udp.LocalEndPoint!], _time)));
+        await using var server = new DnsServer(
+            udp,
+            tcp,
+            Zone,
+            DnsHost.Options(o => (o.Upstreams, o.Time) = ([(IPEndPoint)udp.LocalEndPoint!], _time))
+        );
         using var client = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         await client.ConnectAsync(server.UdpEndPoint);
         await client.SendAsync(DnsText.Query("example.com"));
@@ -182,7 +189,8 @@ public sealed class DnsForwardingTests : IDisposable
     public async Task Disposal_CancelsQueriesInProgress()
     {
         DnsHost host = Host();
-        using Socket client = host.Connect(ProtocolType.Udp), connection = host.Connect(ProtocolType.Tcp);
+        using Socket client = host.Connect(ProtocolType.Udp),
+            connection = host.Connect(ProtocolType.Tcp);
         await client.SendAsync(DnsText.Query("one.example.com"));
         await _first.ReceiveAsync();
         await connection.SendAsync(DnsHost.Framed(DnsText.Query("two.example.com")));
@@ -192,12 +200,15 @@ public sealed class DnsForwardingTests : IDisposable
 
         // The upstream server is stopped.
         await client.SendAsync(DnsText.Query("web"));
-        Assert.Equal(SocketError.ConnectionRefused, (await Assert.ThrowsAsync<SocketException>(() => DnsHost.ReceiveAsync(client))).SocketErrorCode);
+        Assert.Equal(
+            SocketError.ConnectionRefused,
+            (await Assert.ThrowsAsync<SocketException>(() => DnsHost.ReceiveAsync(client))).SocketErrorCode
+        );
     }
 
     private DnsHost Host(Action<DnsServerOptions>? set = null) => new(Zone, o =>
-    {
-        (o.Upstreams, o.Time) = ([_first.EndPoint, _second.EndPoint], _time);
-        set?.Invoke(o);
-    });
+        {
+            (o.Upstreams, o.Time) = ([_first.EndPoint, _second.EndPoint], _time);
+            set?.Invoke(o);
+        });
 }

@@ -18,13 +18,28 @@ public sealed class DnsFuzzTests
 
     private static readonly DnsZone Zone = new(
         [
-            new DnsNetwork("backend", [
-                new DnsService("web", [.. Enumerable.Range(0, 60).Select(static i => new DnsTask("web." + i.ToString(CultureInfo.InvariantCulture), [
-                    new IPAddress([10, 0, 1, (byte)i]), IPAddress.Parse("fd00::" + i.ToString(CultureInfo.InvariantCulture)),
-                ]))]),
-            ]),
+            new DnsNetwork(
+                "backend",
+                [
+                    new DnsService(
+                        "web",
+                        [
+                            .. Enumerable
+                                .Range(0, 60)
+                                .Select(static i => new DnsTask(
+                                    "web." + i.ToString(CultureInfo.InvariantCulture),
+                                    [
+                                        new IPAddress([10, 0, 1, (byte)i]),
+                                        IPAddress.Parse("fd00::" + i.ToString(CultureInfo.InvariantCulture)),
+                                    ]
+                                )),
+                        ]
+                    ),
+                ]
+            ),
         ],
-        "swarm.internal");
+        "swarm.internal"
+    );
 
     private static readonly byte[][] Samples =
     [
@@ -40,7 +55,8 @@ public sealed class DnsFuzzTests
     public void AnyBytes_AreAnsweredWell_AndNothingIsAllocated()
     {
         int inputs = int.Parse(Environment.GetEnvironmentVariable("SWARM_FUZZ_INPUTS") ?? "20000", CultureInfo.InvariantCulture);
-        byte[] input = new byte[2048], answer = new byte[4096];
+        byte[] input = new byte[2048],
+            answer = new byte[4096];
         int answered = 0;
         long allocated = 0;
         Assert.NotEmpty(Samples); // Creates the samples before allocations are counted.
@@ -151,9 +167,11 @@ public sealed class DnsFuzzTests
 
         answered++;
         int room = isStream ? answer.Length : question.UdpBytes;
-        return !DnsMessage.TryRead(answer[..length], out DnsMessage reply) ? "the response is malformed: " + Convert.ToHexStringLower(answer[..length])
+        return !DnsMessage.TryRead(answer[..length], out DnsMessage reply)
+                ? "the response is malformed: " + Convert.ToHexStringLower(answer[..length])
             : length > room ? $"the response has {length} bytes, but the client accepts {room}"
-            : reply.Id != (message[0] << 8 | message[1]) || (reply.Flags & DnsFlags.Response) == 0 ? "the response does not belong to the query"
+            : reply.Id != (message[0] << 8 | message[1]) || (reply.Flags & DnsFlags.Response) == 0
+                ? "the response does not belong to the query"
             : reply.HasQuestion && !reply.Question.Name.Matches(question.Question.Name) ? "the response contains another question"
             : !AreRecordsFine(reply) ? "the response contains a malformed record"
             : null;
@@ -164,7 +182,10 @@ public sealed class DnsFuzzTests
         int count = 0;
         foreach (DnsRecord record in message.Answers)
         {
-            count += record.Name.Matches(record.Name) && record.Data.Length >= 0 && (!record.TryGetName(out DnsName name) || name.Matches(name)) ? 1 : 0;
+            count +=
+                record.Name.Matches(record.Name) && record.Data.Length >= 0 && (!record.TryGetName(out DnsName name) || name.Matches(name))
+                    ? 1
+                    : 0;
         }
 
         return count == message.Answers.Count;

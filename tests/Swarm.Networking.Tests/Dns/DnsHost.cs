@@ -42,25 +42,32 @@ internal sealed class DnsHost : IAsyncDisposable
     /// <summary>Runs a shell command in the namespace and returns its output.</summary>
     public string RunInside(string command)
     {
-        using Process process = _namespace.Run(() => Process.Start(new ProcessStartInfo("sh", ["-c", command]) { RedirectStandardOutput = true })!);
+        using Process process = _namespace.Run(() =>
+            Process.Start(new ProcessStartInfo("sh", ["-c", command]) { RedirectStandardOutput = true })!
+        );
         string output = process.StandardOutput.ReadToEndAsync().WaitAsync(TestLimits.Hang).GetAwaiter().GetResult();
         process.WaitForExit();
         return process.ExitCode == 0 ? output : throw new InvalidOperationException($"'{command}' ended with {process.ExitCode}: {output}");
     }
 
     /// <summary>Creates a socket in the namespace and connects it to the server. The socket can have a certain address.</summary>
-    public Socket Connect(ProtocolType protocol, IPAddress? from = null) => _namespace.Run(() =>
-    {
-        var socket = new Socket(AddressFamily.InterNetwork, protocol == ProtocolType.Tcp ? SocketType.Stream : SocketType.Dgram, protocol);
-        if (from is not null)
+    public Socket Connect(ProtocolType protocol, IPAddress? from = null) =>
+        _namespace.Run(() =>
         {
-            socket.Bind(new IPEndPoint(from, 0));
-        }
+            var socket = new Socket(
+                AddressFamily.InterNetwork,
+                protocol == ProtocolType.Tcp ? SocketType.Stream : SocketType.Dgram,
+                protocol
+            );
+            if (from is not null)
+            {
+                socket.Bind(new IPEndPoint(from, 0));
+            }
 
-        socket.ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds;
-        socket.Connect(Address);
-        return socket;
-    });
+            socket.ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds;
+            socket.Connect(Address);
+            return socket;
+        });
 
     /// <summary>Sends a query over UDP.</summary>
     public async Task<byte[]> AskAsync(byte[] query)

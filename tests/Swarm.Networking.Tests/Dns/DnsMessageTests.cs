@@ -18,11 +18,27 @@ public sealed class DnsMessageTests
         Assert.True(writer.TryAddQuestion(DnsName.Create("www.example.com."), DnsRecordType.A));
         Assert.True(writer.TryAddEdns(1232, dnssecOk: true));
         Assert.Equal(
-            "1234" + "0100" + "0001" + "0000" + "0000" + "0001"   // id, RD, one question, one additional record
-            + "03777777" + "076578616d706c65" + "03636f6d" + "00" // 3www 7example 3com
-            + "0001" + "0001"                                     // A, internet
-            + "00" + "0029" + "04d0" + "00" + "00" + "8000" + "0000", // the root's OPT: 1232 bytes, version 0, DO
-            Convert.ToHexStringLower(bytes.AsSpan(0, writer.Length)));
+            "1234"
+                + "0100"
+                + "0001"
+                + "0000"
+                + "0000"
+                + "0001" // id, RD, one question, one additional record
+                + "03777777"
+                + "076578616d706c65"
+                + "03636f6d"
+                + "00" // 3www 7example 3com
+                + "0001"
+                + "0001" // A, internet
+                + "00"
+                + "0029"
+                + "04d0"
+                + "00"
+                + "00"
+                + "8000"
+                + "0000", // the root's OPT: 1232 bytes, version 0, DO
+            Convert.ToHexStringLower(bytes.AsSpan(0, writer.Length))
+        );
     }
 
     // The example of RFC 1035 §4.1.4: F.ISI.ARPA, FOO.F.ISI.ARPA, ARPA and the root, with pointers where possible.
@@ -35,10 +51,22 @@ public sealed class DnsMessageTests
         writer.TryAddAnswer(DnsName.Create("f.isi.arpa"), DnsRecordType.NS, 1, DnsName.Create("FOO.F.ISI.ARPA"));
         writer.TryAddAnswer(DnsName.Create("arpa"), DnsRecordType.NS, 1, DnsName.Create("."));
         Assert.Equal(
-            "0146" + "03495349" + "0441525041" + "00" + "00020001"
-            + "c00c" + "0002000100000001" + "0006" + "03464f4f" + "c00c"
-            + "c012" + "0002000100000001" + "0001" + "00",
-            Convert.ToHexStringLower(bytes.AsSpan(12, writer.Length - 12)));
+            "0146"
+                + "03495349"
+                + "0441525041"
+                + "00"
+                + "00020001"
+                + "c00c"
+                + "0002000100000001"
+                + "0006"
+                + "03464f4f"
+                + "c00c"
+                + "c012"
+                + "0002000100000001"
+                + "0001"
+                + "00",
+            Convert.ToHexStringLower(bytes.AsSpan(12, writer.Length - 12))
+        );
 
         Assert.True(DnsMessage.TryRead(bytes.AsSpan(0, writer.Length), out DnsMessage message));
         Assert.Equal(["F.ISI.ARPA NS FOO.F.ISI.ARPA", "ARPA NS ."], Texts(message));
@@ -49,10 +77,14 @@ public sealed class DnsMessageTests
     public void Answer_OfAnotherServer_IsRead()
     {
         byte[] bytes = Convert.FromHexString(
-            "beef81800001000200000001" + "03777777076578616d706c6503636f6d0000010001"
-            + "c00c00050001000000780006" + "03776562c010"
-            + "c02d000100010000003c0004" + "5db8d822"
-            + "0000290200000000000000");
+            "beef81800001000200000001"
+                + "03777777076578616d706c6503636f6d0000010001"
+                + "c00c00050001000000780006"
+                + "03776562c010"
+                + "c02d000100010000003c0004"
+                + "5db8d822"
+                + "0000290200000000000000"
+        );
         Assert.True(DnsMessage.TryRead(bytes, out DnsMessage message));
         Assert.Equal((0xbeef, DnsResponseCode.None, 512), (message.Id, message.ResponseCode, message.UdpBytes));
         Assert.Equal(DnsFlags.Response | DnsFlags.RecursionDesired | DnsFlags.RecursionAvailable, message.Flags);
@@ -80,7 +112,9 @@ public sealed class DnsMessageTests
     [Fact]
     public void Name_ThatGoesOnBehindWhatPointsToIt_IsRejected()
     {
-        byte[] bytes = Convert.FromHexString("000081000001000100000000" + "0109" + "00" + "00010001" + "c00d" + "00010001" + "00000000" + "0000" + "00");
+        byte[] bytes = Convert.FromHexString(
+            "000081000001000100000000" + "0109" + "00" + "00010001" + "c00d" + "00010001" + "00000000" + "0000" + "00"
+        );
         Assert.False(DnsMessage.TryRead(bytes, out _));
     }
 
@@ -92,8 +126,19 @@ public sealed class DnsMessageTests
         // The question contains three labels of 63 bytes. The answer has a fourth label before a pointer to them.
         string label = "3f" + new string('6', 126);
         byte[] bytes = Convert.FromHexString(
-            "000081000001000100000000" + label + label + label + "00" + "00010001"
-            + last.ToString("x2", null) + new string('6', last * 2) + "c00c" + "00010001" + "00000000" + "0000");
+            "000081000001000100000000"
+                + label
+                + label
+                + label
+                + "00"
+                + "00010001"
+                + last.ToString("x2", null)
+                + new string('6', last * 2)
+                + "c00c"
+                + "00010001"
+                + "00000000"
+                + "0000"
+        );
         Assert.Equal(isName, DnsMessage.TryRead(bytes, out _));
 
         string text = string.Join('.', new string('f', 63), new string('f', 63), new string('f', 63), new string('f', last));
@@ -123,42 +168,58 @@ public sealed class DnsMessageTests
     }
 
     [Fact]
-    public void Names_OnlyDifferInCase_AreTheSame() => Gen.Select(Name, Name).Sample((one, other) =>
-    {
-        Assert.True(DnsName.Create(one).Matches(DnsName.Create(one.ToUpperInvariant())));
-        Assert.Equal(string.Equals(one, other, StringComparison.OrdinalIgnoreCase), DnsName.Create(one).Matches(DnsName.Create(other)));
-    });
+    public void Names_OnlyDifferInCase_AreTheSame() =>
+        Gen.Select(Name, Name)
+            .Sample(
+                (one, other) =>
+                {
+                    Assert.True(DnsName.Create(one).Matches(DnsName.Create(one.ToUpperInvariant())));
+                    Assert.Equal(
+                        string.Equals(one, other, StringComparison.OrdinalIgnoreCase),
+                        DnsName.Create(one).Matches(DnsName.Create(other))
+                    );
+                }
+            );
 
     [Fact]
     public void Messages_ComeBackAsTheyWereWritten() =>
-        Gen.Select(Name, Gen.Select(Name, Name, Gen.UInt).Array[0, 40], Gen.Int[12, 1500], Gen.Bool).Sample((question, answers, room, hasEdns) =>
-        {
-            byte[] bytes = new byte[room];
-            var writer = new DnsWriter(bytes, 7, DnsFlags.Response);
-            bool isAsked = writer.TryAddQuestion(DnsName.Create(question), DnsRecordType.Any);
-            if (hasEdns)
-            {
-                writer.ReserveEdns();
-            }
-
-            var desired = new List<string>();
-            foreach ((string owner, string target, uint time) in answers)
-            {
-                bool isAddress = time % 2 == 0;
-                if (isAddress ? writer.TryAddAnswer(DnsName.Create(owner), DnsRecordType.A, time, [1, 2, 3, 4])
-                    : writer.TryAddAnswer(DnsName.Create(owner), DnsRecordType.Cname, time, DnsName.Create(target)))
+        Gen.Select(Name, Gen.Select(Name, Name, Gen.UInt).Array[0, 40], Gen.Int[12, 1500], Gen.Bool)
+            .Sample(
+                (question, answers, room, hasEdns) =>
                 {
-                    desired.Add(isAddress ? $"{owner} A 1.2.3.4" : $"{owner} Cname {target}");
-                }
-            }
+                    byte[] bytes = new byte[room];
+                    var writer = new DnsWriter(bytes, 7, DnsFlags.Response);
+                    bool isAsked = writer.TryAddQuestion(DnsName.Create(question), DnsRecordType.Any);
+                    if (hasEdns)
+                    {
+                        writer.ReserveEdns();
+                    }
 
-            bool isEdnsThere = hasEdns && writer.TryAddEdns(4096);
-            Assert.True(!hasEdns || isEdnsThere || room < 12 + 11 + 259);
-            Assert.True(DnsMessage.TryRead(bytes.AsSpan(0, writer.Length), out DnsMessage message));
-            Assert.Equal((isAsked, isEdnsThere, isEdnsThere ? 4096 : 512), (message.HasQuestion, message.HasEdns, message.UdpBytes));
-            Assert.True(!isAsked || message.Question.Name.Matches(DnsName.Create(question)));
-            Assert.Equal(desired, Texts(message), StringComparer.OrdinalIgnoreCase);
-        });
+                    var desired = new List<string>();
+                    foreach ((string owner, string target, uint time) in answers)
+                    {
+                        bool isAddress = time % 2 == 0;
+                        if (
+                            isAddress
+                                ? writer.TryAddAnswer(DnsName.Create(owner), DnsRecordType.A, time, [1, 2, 3, 4])
+                                : writer.TryAddAnswer(DnsName.Create(owner), DnsRecordType.Cname, time, DnsName.Create(target))
+                        )
+                        {
+                            desired.Add(isAddress ? $"{owner} A 1.2.3.4" : $"{owner} Cname {target}");
+                        }
+                    }
+
+                    bool isEdnsThere = hasEdns && writer.TryAddEdns(4096);
+                    Assert.True(!hasEdns || isEdnsThere || room < 12 + 11 + 259);
+                    Assert.True(DnsMessage.TryRead(bytes.AsSpan(0, writer.Length), out DnsMessage message));
+                    Assert.Equal(
+                        (isAsked, isEdnsThere, isEdnsThere ? 4096 : 512),
+                        (message.HasQuestion, message.HasEdns, message.UdpBytes)
+                    );
+                    Assert.True(!isAsked || message.Question.Name.Matches(DnsName.Create(question)));
+                    Assert.Equal(desired, Texts(message), StringComparer.OrdinalIgnoreCase);
+                }
+            );
 
     [Fact]
     public void Reading_ThousandsOfPointers_IsFast()
@@ -166,7 +227,7 @@ public sealed class DnsMessageTests
         // Each name points to the previous name. Without a limit, the last name would follow 6,000 pointers.
         byte[] chain = [0, 0, 0x81, 0, 0, 0, 0xFF, 0xFF, 0, 0, 0, 0, 0, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0];
         var bytes = new List<byte>(chain);
-        for (int before = 12; bytes.Count < 0x3FF0;)
+        for (int before = 12; bytes.Count < 0x3FF0; )
         {
             int next = bytes.Count;
             bytes.AddRange([(byte)(0xC0 | (before >> 8)), (byte)before, 0, 1, 0, 1, 0, 0, 0, 0, 0, 0]);
@@ -184,7 +245,10 @@ public sealed class DnsMessageTests
         var texts = new List<string>();
         foreach (DnsRecord record in message.Answers)
         {
-            string data = record.TryGetAddress(out IPAddress? address) ? address.ToString() : record.TryGetName(out DnsName name) ? name.ToString() : "?";
+            string data =
+                record.TryGetAddress(out IPAddress? address) ? address.ToString()
+                : record.TryGetName(out DnsName name) ? name.ToString()
+                : "?";
             texts.Add($"{record.Name.ToString()} {record.Type} {data}");
         }
 

@@ -8,11 +8,28 @@ namespace Swarm.Networking.Tests.Dns;
 
 public sealed class DnsServerTests
 {
-    private static readonly DnsZone Zone = new([new DnsNetwork("backend", [
-        new DnsService("web", [new DnsTask("web.1.x", [IPAddress.Parse("10.0.1.11")])]) { VirtualAddresses = [IPAddress.Parse("10.0.1.2")] },
-        new DnsService("many", [.. Enumerable.Range(0, 100).Select(static i =>
-            new DnsTask("many." + i.ToString(CultureInfo.InvariantCulture), [new IPAddress([10, 0, 2, (byte)i])]))]),
-    ])]);
+    private static readonly DnsZone Zone = new([
+        new DnsNetwork(
+            "backend",
+            [
+                new DnsService("web", [new DnsTask("web.1.x", [IPAddress.Parse("10.0.1.11")])])
+                {
+                    VirtualAddresses = [IPAddress.Parse("10.0.1.2")],
+                },
+                new DnsService(
+                    "many",
+                    [
+                        .. Enumerable
+                            .Range(0, 100)
+                            .Select(static i => new DnsTask(
+                                "many." + i.ToString(CultureInfo.InvariantCulture),
+                                [new IPAddress([10, 0, 2, (byte)i])]
+                            )),
+                    ]
+                ),
+            ]
+        ),
+    ]);
 
     // Uses the C library like real programs. It requests IPv4 and IPv6 addresses together, and repeats truncated queries over TCP.
     [Fact]
@@ -21,8 +38,9 @@ public sealed class DnsServerTests
         await using var host = new DnsHost(Zone);
         string file = Path.GetTempFileName();
         await File.WriteAllTextAsync(file, "nameserver 127.0.0.11\noptions ndots:0 timeout:30 attempts:5\n");
-        string[] Find(string query) => host.RunInside($"unshare -m sh -c 'mount --bind {file} /etc/resolv.conf && getent {query}'")
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string[] Find(string query) =>
+            host.RunInside($"unshare -m sh -c 'mount --bind {file} /etc/resolv.conf && getent {query}'")
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         try
         {
             Assert.Equal(["10.0.1.2"], Find("ahosts web").Select(static l => l.Split(' ')[0]).Distinct());
@@ -61,7 +79,8 @@ public sealed class DnsServerTests
     {
         var time = new ManualTime();
         await using var host = new DnsHost(Zone, o => (o.Time, o.MaxConnections) = (time, 1));
-        using Socket first = host.Connect(ProtocolType.Tcp), second = host.Connect(ProtocolType.Tcp);
+        using Socket first = host.Connect(ProtocolType.Tcp),
+            second = host.Connect(ProtocolType.Tcp);
         byte[] question = DnsHost.Framed(DnsText.Query("web"));
         await first.SendAsync(question);
         await second.SendAsync(question);
@@ -103,25 +122,48 @@ public sealed class DnsServerTests
     [Fact]
     public async Task Zone_ChangedUnderLoad_IsSeenWholeAndAtOnce()
     {
-        DnsZone[] zones = [.. Enumerable.Range(0, 4).Select(static i => new DnsZone([new DnsNetwork("n", [
-            new DnsService("web", [new DnsTask("a", [new IPAddress([10, 0, (byte)i, 1])]), new DnsTask("b", [new IPAddress([10, 0, (byte)i, 2])])]),
-        ])]))];
+        DnsZone[] zones =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(static i => new DnsZone([
+                    new DnsNetwork(
+                        "n",
+                        [
+                            new DnsService(
+                                "web",
+                                [
+                                    new DnsTask("a", [new IPAddress([10, 0, (byte)i, 1])]),
+                                    new DnsTask("b", [new IPAddress([10, 0, (byte)i, 2])]),
+                                ]
+                            ),
+                        ]
+                    ),
+                ])),
+        ];
         await using var host = new DnsHost(zones[0]);
         using var done = new CancellationTokenSource();
-        Task<int>[] others = [.. Enumerable.Range(0, 2).Select(_ => Task.Run(async () =>
-        {
-            using Socket client = host.Connect(ProtocolType.Udp);
-            int asked = 0;
-            for (; !done.IsCancellationRequested; asked++)
-            {
-                await client.SendAsync(DnsText.Query("web"));
-                string[] addresses = DnsText.Read(await DnsHost.ReceiveAsync(client)).Split(' ')[1..];
-                Assert.Equal(2, addresses.Distinct().Count());
-                Assert.Single(addresses.Select(static a => a.Split('.')[2]).Distinct());
-            }
+        Task<int>[] others =
+        [
+            .. Enumerable
+                .Range(0, 2)
+                .Select(_ =>
+                    Task.Run(async () =>
+                    {
+                        using Socket client = host.Connect(ProtocolType.Udp);
+                        int asked = 0;
+                        for (; !done.IsCancellationRequested; asked++)
+                        {
+                            await client.SendAsync(DnsText.Query("web"));
+                            string[] addresses = DnsText.Read(await DnsHost.ReceiveAsync(client)).Split(' ')[1..];
+                            Assert.Equal(2, addresses.Distinct().Count());
+                            Assert.Single(addresses.Select(static a => a.Split('.')[2]).Distinct());
+                        }
 
-            return asked;
-        }))];
+                        return asked;
+                    })
+                ),
+        ];
         for (int i = 0; i < 500; i++)
         {
             host.Server.Zone = zones[i % 4];
@@ -168,6 +210,7 @@ public sealed class DnsServerTests
 
     private sealed class ClosedMailbox : SynchronizationContext
     {
-        public override void Post(SendOrPostCallback d, object? state) => throw new InvalidOperationException("a task of the server ran in the mailbox");
+        public override void Post(SendOrPostCallback d, object? state) =>
+            throw new InvalidOperationException("a task of the server ran in the mailbox");
     }
 }

@@ -21,7 +21,10 @@ internal static class DnsText
     {
         Assert.True(DnsMessage.TryRead(answer, out DnsMessage message), Convert.ToHexStringLower(answer));
         Assert.Equal(DnsFlags.Response, message.Flags & DnsFlags.Response);
-        return string.Join(' ', [message.ResponseCode.ToString(), .. (string[])((message.Flags & DnsFlags.Truncated) != 0 ? ["cut"] : []), .. Data(message)]);
+        return string.Join(
+            ' ',
+            [message.ResponseCode.ToString(), .. (string[])((message.Flags & DnsFlags.Truncated) != 0 ? ["cut"] : []), .. Data(message)]
+        );
     }
 
     public static List<string> Data(DnsMessage message)
@@ -29,7 +32,11 @@ internal static class DnsText
         var data = new List<string>();
         foreach (DnsRecord record in message.Answers)
         {
-            data.Add(record.TryGetAddress(out IPAddress? address) ? address.ToString() : record.TryGetName(out DnsName name) ? name.ToString() : "?");
+            data.Add(
+                record.TryGetAddress(out IPAddress? address) ? address.ToString()
+                : record.TryGetName(out DnsName name) ? name.ToString()
+                : "?"
+            );
         }
 
         return data;

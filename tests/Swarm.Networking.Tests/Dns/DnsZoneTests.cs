@@ -7,21 +7,33 @@ namespace Swarm.Networking.Tests.Dns;
 
 public sealed class DnsZoneTests
 {
-    private static readonly DnsNetwork Backend = new("backend_net", [
-        new DnsService("web", [new DnsTask("web.1.x7", [Ip("10.0.1.11")]), new DnsTask("web.2.k9", [Ip("10.0.1.12")]) { Aliases = ["0123456789ab"] }])
-        {
-            VirtualAddresses = [Ip("10.0.1.2")],
-            Aliases = ["www"],
-        },
-        new DnsService("cache", [new DnsTask("cache.1.a", [Ip("10.0.1.21"), Ip("fd00::21")]), new DnsTask("cache.1.b", [Ip("10.0.1.22"), Ip("fd00::22")])]),
-        new DnsService("gone", []),
-        new DnsService("db", [new DnsTask("db.1.a", [Ip("10.0.1.31")])]),
-    ]);
+    private static readonly DnsNetwork Backend = new(
+        "backend_net",
+        [
+            new DnsService(
+                "web",
+                [new DnsTask("web.1.x7", [Ip("10.0.1.11")]), new DnsTask("web.2.k9", [Ip("10.0.1.12")]) { Aliases = ["0123456789ab"] }]
+            )
+            {
+                VirtualAddresses = [Ip("10.0.1.2")],
+                Aliases = ["www"],
+            },
+            new DnsService(
+                "cache",
+                [new DnsTask("cache.1.a", [Ip("10.0.1.21"), Ip("fd00::21")]), new DnsTask("cache.1.b", [Ip("10.0.1.22"), Ip("fd00::22")])]
+            ),
+            new DnsService("gone", []),
+            new DnsService("db", [new DnsTask("db.1.a", [Ip("10.0.1.31")])]),
+        ]
+    );
 
-    private static readonly DnsNetwork Frontend = new("frontend", [
-        new DnsService("db", []) { VirtualAddresses = [Ip("10.0.2.31")] },
-        new DnsService("six", []) { VirtualAddresses = [Ip("fd00::6")] },
-    ]);
+    private static readonly DnsNetwork Frontend = new(
+        "frontend",
+        [
+            new DnsService("db", []) { VirtualAddresses = [Ip("10.0.2.31")] },
+            new DnsService("six", []) { VirtualAddresses = [Ip("fd00::6")] },
+        ]
+    );
 
     private readonly DnsZone _zone = new([Backend, Frontend], "swarm.internal");
 
@@ -94,23 +106,37 @@ public sealed class DnsZoneTests
         byte[] query = Convert.FromHexString("12340100000100000000000103576542000001" + "0001" + "0000291000000080000000");
         Assert.Equal(DnsResult.Answered, _zone.WriteResponse(query, answer, false, 0, out int length));
         Assert.Equal(
-            "1234" + "8580" + "0001000100000001"                              // a response with AA, RD and RA
-            + "03576542" + "00" + "0001" + "0001"                             // the question, with unchanged upper and lower case
-            + "c00c" + "0001" + "0001" + "00000005" + "0004" + "0a000102"     // 5 s, 10.0.1.2
-            + "0000291000000080000000",                                       // EDNS, with the same DO flag as the query
-            Convert.ToHexStringLower(answer.AsSpan(0, length)));
+            "1234"
+                + "8580"
+                + "0001000100000001" // a response with AA, RD and RA
+                + "03576542"
+                + "00"
+                + "0001"
+                + "0001" // the question, with unchanged upper and lower case
+                + "c00c"
+                + "0001"
+                + "0001"
+                + "00000005"
+                + "0004"
+                + "0a000102" // 5 s, 10.0.1.2
+                + "0000291000000080000000", // EDNS, with the same DO flag as the query
+            Convert.ToHexStringLower(answer.AsSpan(0, length))
+        );
     }
 
     [Theory]
-    [InlineData("1234810000010000000000000377656200" + "00010001", "Ignored")]                             // a response
-    [InlineData("12340100000100000000", "Ignored")]                                                       // an incomplete header
-    [InlineData("123401000001000000000000", "FormatError")]                                               // the question is missing
-    [InlineData("123401000000000000000000", "FormatError")]                                               // no question
+    [InlineData("1234810000010000000000000377656200" + "00010001", "Ignored")] // a response
+    [InlineData("12340100000100000000", "Ignored")] // an incomplete header
+    [InlineData("123401000001000000000000", "FormatError")] // the question is missing
+    [InlineData("123401000000000000000000", "FormatError")] // no question
     [InlineData("123401000002000000000000" + "0377656200" + "00010001" + "0377656200" + "00010001", "FormatError")]
-    [InlineData("123428000001000000000000" + "0377656200" + "00060001", "NotImplemented")]                // an update
-    [InlineData("123401000001000000000000" + "0377656200" + "00010003", "Refused")]                       // class Chaos
+    [InlineData("123428000001000000000000" + "0377656200" + "00060001", "NotImplemented")] // an update
+    [InlineData("123401000001000000000000" + "0377656200" + "00010003", "Refused")] // class Chaos
     [InlineData("123401000001000000000001" + "0377656200" + "00010001" + "0000291000" + "00010000" + "0000", "BadVersion")]
-    [InlineData("123401000001000000000002" + "0377656200" + "00010001" + "0000291000000000000000" + "0000291000000000000000", "FormatError")]
+    [InlineData(
+        "123401000001000000000002" + "0377656200" + "00010001" + "0000291000000000000000" + "0000291000000000000000",
+        "FormatError"
+    )]
     public void Question_ThatCannotBeAnswered_GetsTheCodeForIt(string query, string code)
     {
         Assert.Equal(code, Answer(Convert.FromHexString(query)));
@@ -129,8 +155,14 @@ public sealed class DnsZoneTests
         }
 
         Assert.Equal(
-            ["None 10.1.0.0 10.1.0.1 10.1.0.2", "None 10.1.0.1 10.1.0.2 10.1.0.0", "None 10.1.0.2 10.1.0.0 10.1.0.1", "None 10.1.0.0 10.1.0.1 10.1.0.2"],
-            first);
+            [
+                "None 10.1.0.0 10.1.0.1 10.1.0.2",
+                "None 10.1.0.1 10.1.0.2 10.1.0.0",
+                "None 10.1.0.2 10.1.0.0 10.1.0.1",
+                "None 10.1.0.0 10.1.0.1 10.1.0.2",
+            ],
+            first
+        );
     }
 
     // Header and question need 12 + 10 bytes, each address 16, EDNS 11. Addresses that do not fit are omitted, and the response is marked
@@ -158,7 +190,8 @@ public sealed class DnsZoneTests
     [Fact]
     public void Answer_AllocatesNothing()
     {
-        byte[] query = DnsText.Query("tasks.web.backend_net", edns: 1232), answer = new byte[512];
+        byte[] query = DnsText.Query("tasks.web.backend_net", edns: 1232),
+            answer = new byte[512];
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (ulong i = 0; i < 1000; i++)
         {
@@ -172,7 +205,10 @@ public sealed class DnsZoneTests
     public void Services_WithTheSameAlias_AreFoundTogether_EachAddressOnce()
     {
         var one = new DnsService("one", [new DnsTask("one.1", [Ip("10.0.0.1"), Ip("fd00::1")])]) { Aliases = ["both", "one"] };
-        var two = new DnsService("two", [new DnsTask("two.1", [Ip("10.0.0.2")]), new DnsTask("two.2", [Ip("10.0.0.1")])]) { Aliases = ["BOTH"] };
+        var two = new DnsService("two", [new DnsTask("two.1", [Ip("10.0.0.2")]), new DnsTask("two.2", [Ip("10.0.0.1")])])
+        {
+            Aliases = ["BOTH"],
+        };
         var zone = new DnsZone([new DnsNetwork("n", [one, two])]);
         byte[] answer = new byte[512];
         zone.WriteResponse(DnsText.Query("both", DnsRecordType.Any), answer, false, 0, out int length);
@@ -180,13 +216,27 @@ public sealed class DnsZoneTests
     }
 
     [Fact]
-    public void Names_ThatAreNone_AreRejectedWithTheirText() => Assert.Contains(
-        "no way",
-        Assert.Throws<ArgumentException>(static () => new DnsNetwork("n", [new DnsService("web", []) { Aliases = ["no way"] }])).Message,
-        StringComparison.Ordinal);
+    public void Names_ThatAreNone_AreRejectedWithTheirText() =>
+        Assert.Contains(
+            "no way",
+            Assert
+                .Throws<ArgumentException>(static () => new DnsNetwork("n", [new DnsService("web", []) { Aliases = ["no way"] }]))
+                .Message,
+            StringComparison.Ordinal
+        );
 
-    private static DnsService Service(string name, int tasks) => new(name, [.. Enumerable.Range(0, tasks).Select(static i =>
-        new DnsTask("t" + i.ToString(CultureInfo.InvariantCulture), [new IPAddress([10, 1, (byte)(i >> 8), (byte)i])]))]);
+    private static DnsService Service(string name, int tasks) =>
+        new(
+            name,
+            [
+                .. Enumerable
+                    .Range(0, tasks)
+                    .Select(static i => new DnsTask(
+                        "t" + i.ToString(CultureInfo.InvariantCulture),
+                        [new IPAddress([10, 1, (byte)(i >> 8), (byte)i])]
+                    )),
+            ]
+        );
 
     private static IPAddress Ip(string text) => IPAddress.Parse(text);
 

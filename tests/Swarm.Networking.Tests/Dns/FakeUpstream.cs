@@ -15,7 +15,7 @@ internal sealed class FakeUpstream : IDisposable
     public FakeUpstream()
     {
         // The port that was selected for UDP can be in use for TCP. Then the next port is tried.
-        for (bool isBound = false; !isBound;)
+        for (bool isBound = false; !isBound; )
         {
             try
             {
@@ -40,13 +40,21 @@ internal sealed class FakeUpstream : IDisposable
     public bool IsQuiet => _udp.Available == 0;
 
     /// <summary>Creates a response with one address.</summary>
-    public static byte[] Answer(ReadOnlySpan<byte> query, string address, DnsFlags flags = DnsFlags.None, DnsResponseCode code = DnsResponseCode.None)
+    public static byte[] Answer(
+        ReadOnlySpan<byte> query,
+        string address,
+        DnsFlags flags = DnsFlags.None,
+        DnsResponseCode code = DnsResponseCode.None
+    )
     {
         Assert.True(DnsMessage.TryRead(query, out DnsMessage message));
         byte[] bytes = new byte[512];
         var writer = new DnsWriter(bytes, message.Id, DnsFlags.Response | DnsFlags.RecursionAvailable | flags, code);
         Assert.True(writer.TryAddQuestion(message.Question));
-        Assert.True(address.Length == 0 || writer.TryAddAnswer(message.Question.Name, DnsRecordType.A, 60, IPAddress.Parse(address).GetAddressBytes()));
+        Assert.True(
+            address.Length == 0
+                || writer.TryAddAnswer(message.Question.Name, DnsRecordType.A, 60, IPAddress.Parse(address).GetAddressBytes())
+        );
         return bytes[..writer.Length];
     }
 

@@ -6,14 +6,27 @@ namespace Swarm.Networking.Tests.Firewall;
 /// <summary>Tests rules in a separate network namespace, and reads them with the command-line tools.</summary>
 public sealed class FirewallTests : IDisposable
 {
-    private static readonly NftTable Balance = new(NftFamily.IPv4, "swarm-test",
-    [
-        new NftChain("pre", ["ip daddr 10.9.0.100 dnat to numgen inc mod 2 map { 0 : 10.9.0.11, 1 : 10.9.0.12 }"]) { Hook = new("nat", "prerouting", -100) },
-    ]);
+    private static readonly NftTable Balance = new(
+        NftFamily.IPv4,
+        "swarm-test",
+        [
+            new NftChain("pre", ["ip daddr 10.9.0.100 dnat to numgen inc mod 2 map { 0 : 10.9.0.11, 1 : 10.9.0.12 }"])
+            {
+                Hook = new("nat", "prerouting", -100),
+            },
+        ]
+    );
 
-    private static readonly IptablesChain Marks = new("mangle", "SWARM-MARK", ["-d 10.0.0.3/32 -j MARK --set-xmark 0x100/0xffffffff"]) { JumpFrom = "INPUT" };
+    private static readonly IptablesChain Marks = new("mangle", "SWARM-MARK", ["-d 10.0.0.3/32 -j MARK --set-xmark 0x100/0xffffffff"])
+    {
+        JumpFrom = "INPUT",
+    };
 
-    private static readonly IptablesChain Ports = new("nat", "SWARM-PORTS", ["-p tcp -m tcp --dport 30000 -j DNAT --to-destination 172.18.0.2:30000"])
+    private static readonly IptablesChain Ports = new(
+        "nat",
+        "SWARM-PORTS",
+        ["-p tcp -m tcp --dport 30000 -j DNAT --to-destination 172.18.0.2:30000"]
+    )
     {
         JumpFrom = "PREROUTING",
         Match = "-m addrtype --dst-type LOCAL",
@@ -41,8 +54,9 @@ public sealed class FirewallTests : IDisposable
         Assert.NotEqual(first, second);
 
         // If one rule is invalid, nothing changes.
-        FirewallException rejected = Assert.Throws<FirewallException>(
-            () => nft.Apply(Balance with { Chains = [new NftChain("good", ["accept"]), new NftChain("bad", ["no such rule"])] }));
+        FirewallException rejected = Assert.Throws<FirewallException>(() =>
+            nft.Apply(Balance with { Chains = [new NftChain("good", ["accept"]), new NftChain("bad", ["no such rule"])] })
+        );
         Assert.Contains("no such rule", rejected.Message, StringComparison.Ordinal);
         Assert.Equal(second, nft.Read(Balance));
 
@@ -66,11 +80,14 @@ public sealed class FirewallTests : IDisposable
         string applied = client.Apply([Marks, Ports]);
         Assert.Equal(
             [
-                "-A INPUT -j SWARM-MARK", "-A SWARM-MARK -d 10.0.0.3/32 -j MARK --set-xmark 0x100/0xffffffff",
-                "-A PREROUTING -m addrtype --dst-type LOCAL -j SWARM-PORTS", "-A PREROUTING -j FOREIGN",
+                "-A INPUT -j SWARM-MARK",
+                "-A SWARM-MARK -d 10.0.0.3/32 -j MARK --set-xmark 0x100/0xffffffff",
+                "-A PREROUTING -m addrtype --dst-type LOCAL -j SWARM-PORTS",
+                "-A PREROUTING -j FOREIGN",
                 "-A SWARM-PORTS -p tcp -m tcp --dport 30000 -j DNAT --to-destination 172.18.0.2:30000",
             ],
-            Rules(tool).OrderBy(static r => r.Contains("MARK", StringComparison.Ordinal) ? 0 : 1));
+            Rules(tool).OrderBy(static r => r.Contains("MARK", StringComparison.Ordinal) ? 0 : 1)
+        );
         Assert.Equal(applied, client.Apply([Marks, Ports]));
 
         // Another program adds a rule before the jump, or flushes everything. The client must detect and repair both.
@@ -94,7 +111,9 @@ public sealed class FirewallTests : IDisposable
     {
         var client = new IptablesClient(_namespace, "SWARM-", IptablesBackend.Nft);
         string applied = client.Apply([Ports]);
-        FirewallException rejected = Assert.Throws<FirewallException>(() => client.Apply([Ports with { Rules = ["-p tcp -j NOSUCHTARGET"] }]));
+        FirewallException rejected = Assert.Throws<FirewallException>(() =>
+            client.Apply([Ports with { Rules = ["-p tcp -j NOSUCHTARGET"] }])
+        );
         Assert.Contains("iptables-nft-restore failed", rejected.Message, StringComparison.Ordinal);
         Assert.True(client.IsUnchanged(applied));
         Assert.Throws<ArgumentException>(() => client.Apply([Ports with { Name = "OTHER" }]));
@@ -102,7 +121,12 @@ public sealed class FirewallTests : IDisposable
 
     private void Run(string tool, string arguments) => FirewallTool.Run(_namespace, tool, arguments.Split(' '));
 
-    private string[] Rules(string tool) => [.. FirewallTool.Run(_namespace, tool + "-save", []).Split('\n')
-        .Where(static l => l.StartsWith("-A", StringComparison.Ordinal))
-        .Select(static l => l.Trim())];
+    private string[] Rules(string tool) =>
+        [
+            .. FirewallTool
+                .Run(_namespace, tool + "-save", [])
+                .Split('\n')
+                .Where(static l => l.StartsWith("-A", StringComparison.Ordinal))
+                .Select(static l => l.Trim()),
+        ];
 }

@@ -45,7 +45,10 @@ public sealed class VxlanEncryptionTests
             {
                 // The order of the peers must not matter.
                 SecurityAssociation[] here = [.. Of(a, Keys).GetAssociations().Where(s => IsBetween(s, a, b))];
-                SecurityAssociation[] there = [.. (Of(b, Keys) with { Peers = [.. Of(b).Peers.Reverse()] }).GetAssociations().Where(s => IsBetween(s, a, b))];
+                SecurityAssociation[] there =
+                [
+                    .. (Of(b, Keys) with { Peers = [.. Of(b).Peers.Reverse()] }).GetAssociations().Where(s => IsBetween(s, a, b)),
+                ];
                 Assert.Equal(a == b ? 0 : 6, here.Length);
                 Assert.Equal(here.ToHashSet(), there.ToHashSet());
             }
@@ -61,7 +64,8 @@ public sealed class VxlanEncryptionTests
 
         Assert.Equal(
             [(Hosts[1], VxlanEncryption.GetSpi(Hosts[0], Hosts[1], 2)), (Hosts[2], VxlanEncryption.GetSpi(Hosts[0], Hosts[2], 2))],
-            policies.Where(static p => p.Template is not null).Select(static p => (p.Template!.Destination, p.Template.Spi)));
+            policies.Where(static p => p.Template is not null).Select(static p => (p.Template!.Destination, p.Template.Spi))
+        );
         IpsecPolicy rest = Assert.Single(policies, static p => p.Blocks);
         Assert.Equal((IPNetwork.Parse("0.0.0.0/0"), true), (rest.Destination, policies.All(p => p == rest || p.Priority < rest.Priority)));
         Assert.Equal(rest, Assert.Single(Of(0).GetPolicies()));
@@ -98,7 +102,10 @@ public sealed class VxlanEncryptionTests
 
         // If the kernel does not return keys, they are assumed to be correct. Otherwise each call would replace all associations.
         Assert.Empty(Changes(sameTag, desired, static s => s with { Association = s.Association with { Key = null } }));
-        Assert.Equal([Remove, Add], Changes(desired, desired, static s => s with { Sequence = s.Association.Source.Equals(Hosts[0]) ? 0x80000000 : 0 }));
+        Assert.Equal(
+            [Remove, Add],
+            Changes(desired, desired, static s => s with { Sequence = s.Association.Source.Equals(Hosts[0]) ? 0x80000000 : 0 })
+        );
         Assert.Empty(Changes(desired, desired, static s => s with { Sequence = 0x7fffffff }));
     }
 
@@ -137,11 +144,19 @@ public sealed class VxlanEncryptionTests
         (s.Source.Equals(Hosts[a]) && s.Destination.Equals(Hosts[b])) || (s.Source.Equals(Hosts[b]) && s.Destination.Equals(Hosts[a]));
 
     private static string[] Changes(
-        VxlanEncryption? present, VxlanEncryption desired, Func<SecurityAssociationStatus, SecurityAssociationStatus>? seen = null)
+        VxlanEncryption? present,
+        VxlanEncryption desired,
+        Func<SecurityAssociationStatus, SecurityAssociationStatus>? seen = null
+    )
     {
         IpsecBatch changes = desired.GetChanges(
-            [.. (present?.GetAssociations() ?? []).Select(static a => new SecurityAssociationStatus(a, 0, 0, 0, 0, 0)).Select(seen ?? (static s => s))],
-            present?.GetPolicies() ?? []);
+            [
+                .. (present?.GetAssociations() ?? [])
+                    .Select(static a => new SecurityAssociationStatus(a, 0, 0, 0, 0, 0))
+                    .Select(seen ?? (static s => s)),
+            ],
+            present?.GetPolicies() ?? []
+        );
         return [.. Enumerable.Range(0, changes.Count).Select(i => changes.Describe(i).Operation)];
     }
 }

@@ -22,10 +22,12 @@ public sealed class LinkClientTests : IDisposable
         for (int host = 0; host < 2; host++)
         {
             int eth0 = _links[host].FindLink("eth0")!.Index;
-            _links[host].Apply(b => b
-                .SetLink(eth0, new LinkSettings { IsUp = true })
-                .SetLink(1, new LinkSettings { IsUp = true })
-                .AddAddress(new LinkAddress(eth0, Host(host), 24)));
+            _links[host]
+                .Apply(b =>
+                    b.SetLink(eth0, new LinkSettings { IsUp = true })
+                        .SetLink(1, new LinkSettings { IsUp = true })
+                        .AddAddress(new LinkAddress(eth0, Host(host), 24))
+                );
         }
     }
 
@@ -42,9 +44,19 @@ public sealed class LinkClientTests : IDisposable
         int bridge = _links[0].FindLink("br0")!.Index;
         int port = _links[0].FindLink("pair")!.Index;
         var address = PhysicalAddress.Parse("02-42-0A-00-01-0D");
-        _links[0].Apply(b => b
-            .SetLink(bridge, new LinkSettings { Mtu = 1450 })
-            .SetLink(port, new LinkSettings { Master = bridge, Address = address, Name = "port" }));
+        _links[0]
+            .Apply(b =>
+                b.SetLink(bridge, new LinkSettings { Mtu = 1450 })
+                    .SetLink(
+                        port,
+                        new LinkSettings
+                        {
+                            Master = bridge,
+                            Address = address,
+                            Name = "port",
+                        }
+                    )
+            );
 
         Assert.Equal(("bridge", 1450, true), _links[0].FindLink("br0") is { } br ? (br.Kind, br.Mtu, br.IsUp) : default);
         Assert.Equal(new Link(port, "port", "veth", false, 1500, address, bridge), _links[0].FindLink("port"));
@@ -92,12 +104,26 @@ public sealed class LinkClientTests : IDisposable
         PhysicalAddress[] hardware = [PhysicalAddress.Parse("02-42-0A-00-01-01"), PhysicalAddress.Parse("02-42-0A-00-01-02")];
         for (int host = 0; host < 2; host++)
         {
-            _links[host].Apply(b => b.AddLink("vx0", new VxlanLink(4097), new LinkSettings { Address = hardware[host], Mtu = 1450, IsUp = true }));
+            _links[host]
+                .Apply(b =>
+                    b.AddLink(
+                        "vx0",
+                        new VxlanLink(4097),
+                        new LinkSettings
+                        {
+                            Address = hardware[host],
+                            Mtu = 1450,
+                            IsUp = true,
+                        }
+                    )
+                );
             int vx0 = _links[host].FindLink("vx0")!.Index;
-            _links[host].Apply(b => b
-                .AddAddress(new LinkAddress(vx0, Inner(host), 24))
-                .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
-                .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host))));
+            _links[host]
+                .Apply(b =>
+                    b.AddAddress(new LinkAddress(vx0, Inner(host), 24))
+                        .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
+                        .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host)))
+                );
         }
 
         using Socket receiver = Udp(1);
@@ -108,7 +134,12 @@ public sealed class LinkClientTests : IDisposable
         await sender.SendToAsync(new byte[1422], new IPEndPoint(Inner(1), 5000));
         byte[] buffer = new byte[2000];
         using var limit = new CancellationTokenSource(TestLimits.Hang);
-        SocketReceiveFromResult got = await receiver.ReceiveFromAsync(buffer, SocketFlags.None, new IPEndPoint(IPAddress.Any, 0), limit.Token);
+        SocketReceiveFromResult got = await receiver.ReceiveFromAsync(
+            buffer,
+            SocketFlags.None,
+            new IPEndPoint(IPAddress.Any, 0),
+            limit.Token
+        );
         Assert.Equal((1422, Inner(0)), (got.ReceivedBytes, ((IPEndPoint)got.RemoteEndPoint).Address));
 
         int link = _links[0].FindLink("vx0")!.Index;
@@ -125,5 +156,6 @@ public sealed class LinkClientTests : IDisposable
 
     private static IPAddress Inner(int host) => new([10, 0, 1, (byte)(host + 1)]);
 
-    private Socket Udp(int host) => _hosts[host].Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
+    private Socket Udp(int host) =>
+        _hosts[host].Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
 }

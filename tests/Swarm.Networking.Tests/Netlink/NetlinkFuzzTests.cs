@@ -92,11 +92,12 @@ public sealed class NetlinkFuzzTests
             links.Apply(b => b.SetLink(1, up).AddLink("br0", new BridgeLink()).AddLink("vx0", new VxlanLink(7), up));
             int vx0 = links.FindLink("vx0")!.Index;
             PhysicalAddress there = PhysicalAddress.Parse("02-42-0A-00-01-0D");
-            links.Apply(b => b
-                .AddAddress(new LinkAddress(vx0, IPAddress.Parse("10.0.1.1"), 24))
-                .AddRoute(new Route(IPNetwork.Parse("0.0.0.0/0"), IPAddress.Parse("10.0.1.9"), vx0))
-                .SetNeighbour(new Neighbour(vx0, IPAddress.Parse("10.0.1.13"), there))
-                .SetFdbEntry(new FdbEntry(vx0, there, IPAddress.Parse("192.0.2.1"))));
+            links.Apply(b =>
+                b.AddAddress(new LinkAddress(vx0, IPAddress.Parse("10.0.1.1"), 24))
+                    .AddRoute(new Route(IPNetwork.Parse("0.0.0.0/0"), IPAddress.Parse("10.0.1.9"), vx0))
+                    .SetNeighbour(new Neighbour(vx0, IPAddress.Parse("10.0.1.13"), there))
+                    .SetFdbEntry(new FdbEntry(vx0, there, IPAddress.Parse("192.0.2.1")))
+            );
             using var udp = new UdpClient();
             udp.Send([1], 1, new IPEndPoint(IPAddress.Loopback, 9));
             var samples = new List<byte[]>();

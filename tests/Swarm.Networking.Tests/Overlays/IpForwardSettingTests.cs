@@ -10,14 +10,19 @@ namespace Swarm.Networking.Tests.Overlays;
 /// <summary>Tests which packets a host with overlay networks forwards.</summary>
 public sealed class IpForwardSettingTests : IDisposable
 {
-    private static readonly HostNetworks Desired = new(IPAddress.Parse("10.77.1.1"),
-    [
-        new OverlayNetwork("front", 4098, [IPNetwork.Parse("10.0.9.0/24")], [IPAddress.Parse("10.0.9.201")])
-        {
-            Services = [new OverlayService("web", [IPAddress.Parse("10.0.9.2")], [new OverlayBackend("web.1", [IPAddress.Parse("10.0.9.11")])])],
-            Ports = [new PublishedPort(IpvsProtocol.Tcp, 30080, "web", 80)],
-        },
-    ])
+    private static readonly HostNetworks Desired = new(
+        IPAddress.Parse("10.77.1.1"),
+        [
+            new OverlayNetwork("front", 4098, [IPNetwork.Parse("10.0.9.0/24")], [IPAddress.Parse("10.0.9.201")])
+            {
+                Services =
+                [
+                    new OverlayService("web", [IPAddress.Parse("10.0.9.2")], [new OverlayBackend("web.1", [IPAddress.Parse("10.0.9.11")])]),
+                ],
+                Ports = [new PublishedPort(IpvsProtocol.Tcp, 30080, "web", 80)],
+            },
+        ]
+    )
     {
         Owner = "hosttest",
     };

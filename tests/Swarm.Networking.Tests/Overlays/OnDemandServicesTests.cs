@@ -12,7 +12,15 @@ public sealed class OnDemandServicesTests
     {
         var network = new OverlayNetwork("front", 4098, [IPNetwork.Parse("10.0.9.0/24")], [IPAddress.Parse("10.0.9.201")])
         {
-            Services = [new OverlayService("web", [IPAddress.Parse("10.0.9.2")], []) { Id = "web", IsOnDemand = true, IsClosed = true }],
+            Services =
+            [
+                new OverlayService("web", [IPAddress.Parse("10.0.9.2")], [])
+                {
+                    Id = "web",
+                    IsOnDemand = true,
+                    IsClosed = true,
+                },
+            ],
         };
         var desired = new HostNetworks(IPAddress.Loopback, [network]);
         List<Exception> failures = [];

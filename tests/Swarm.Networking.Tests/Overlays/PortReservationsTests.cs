@@ -108,15 +108,18 @@ public sealed class PortReservationsTests
         await client.ConnectAsync(listener.LocalEndPoint!, TestContext.Current.CancellationToken);
         int calls = 0;
 
-        await PortReservations.ResetConnectionsAsync(() => ++calls switch
-        {
-            1 => throw new SocketException((int)SocketError.TooManyOpenSockets),
-            2 => listener.AcceptAsync(),
-            _ => throw new ObjectDisposedException("listener"),
-        });
+        await PortReservations.ResetConnectionsAsync(() =>
+            ++calls switch
+            {
+                1 => throw new SocketException((int)SocketError.TooManyOpenSockets),
+                2 => listener.AcceptAsync(),
+                _ => throw new ObjectDisposedException("listener"),
+            }
+        );
 
-        SocketException error = await Assert.ThrowsAsync<SocketException>(
-            () => client.ReceiveAsync(new byte[1], SocketFlags.None, TestContext.Current.CancellationToken).AsTask());
+        SocketException error = await Assert.ThrowsAsync<SocketException>(() =>
+            client.ReceiveAsync(new byte[1], SocketFlags.None, TestContext.Current.CancellationToken).AsTask()
+        );
         Assert.Equal(SocketError.ConnectionReset, error.SocketErrorCode);
     }
 }

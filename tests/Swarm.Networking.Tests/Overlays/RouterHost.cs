@@ -56,8 +56,7 @@ internal sealed class RouterHost : IDisposable
             {
                 received = Encoding.ASCII.GetString((await receiver.ReceiveAsync(limit.Token)).Buffer);
                 isForwarded |= received == "forwarded";
-            }
-            while (received != "own");
+            } while (received != "own");
         }
 
         return isForwarded;

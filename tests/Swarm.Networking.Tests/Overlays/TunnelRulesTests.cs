@@ -68,14 +68,17 @@ public sealed class TunnelRulesTests
         using Socket receiver = hosts.Udp(1);
         var rules = new TunnelRules(hosts.Namespace(1), hasNftables: iptables is null, iptables);
         IPAddress[] others = [.. Enumerable.Range(10, 15).Select(static i => IPAddress.Parse($"192.168.50.{i}"))];
-        void Change(int i) => rules.Apply(
-            Desired(
-                hosts.Host(1),
-                [
-                    (TunnelHosts.Network, [.. others[..i], hosts.Host(0)], false),
-                    .. Enumerable.Range(5000, i % 3).Select(static id => ((uint)id, Array.Empty<IPAddress>(), false)),
-                ]),
-            isRead: false);
+        void Change(int i) =>
+            rules.Apply(
+                Desired(
+                    hosts.Host(1),
+                    [
+                        (TunnelHosts.Network, [.. others[..i], hosts.Host(0)], false),
+                        .. Enumerable.Range(5000, i % 3).Select(static id => ((uint)id, Array.Empty<IPAddress>(), false)),
+                    ]
+                ),
+                isRead: false
+            );
 
         Change(0);
         var changes = Task.Run(() => Enumerable.Range(1, others.Length).ToList().ForEach(Change), TestContext.Current.CancellationToken);
@@ -140,14 +143,22 @@ public sealed class TunnelRulesTests
         Assert.Equal("", FirewallTool.Run(host, "nft", ["list", "ruleset"]));
     }
 
-    private static HostNetworks Desired(IPAddress host, params (uint Id, IPAddress[] Peers, bool IsEncrypted)[] networks) => new(host,
-    [
-        .. networks.Select(static n => new OverlayNetwork($"n{n.Id}", n.Id, [IPNetwork.Parse("10.0.1.0/24")], [IPAddress.Parse("10.0.1.1")])
-        {
-            IsEncrypted = n.IsEncrypted,
-            Peers = [.. n.Peers.Select(static p => new OverlayPeer([], p))],
-        }),
-    ]);
+    private static HostNetworks Desired(IPAddress host, params (uint Id, IPAddress[] Peers, bool IsEncrypted)[] networks) =>
+        new(
+            host,
+            [
+                .. networks.Select(static n => new OverlayNetwork(
+                    $"n{n.Id}",
+                    n.Id,
+                    [IPNetwork.Parse("10.0.1.0/24")],
+                    [IPAddress.Parse("10.0.1.1")]
+                )
+                {
+                    IsEncrypted = n.IsEncrypted,
+                    Peers = [.. n.Peers.Select(static p => new OverlayPeer([], p))],
+                }),
+            ]
+        );
 
     private static int Receive(Socket socket)
     {

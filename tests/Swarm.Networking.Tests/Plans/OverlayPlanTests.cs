@@ -13,7 +13,10 @@ public sealed class OverlayPlanTests
     private static readonly OverlayNetwork Back = new("back", 4097, [IPNetwork.Parse("10.0.1.0/24")], [IPAddress.Parse("10.0.1.201")])
     {
         Peers = [new OverlayPeer([IPAddress.Parse("10.0.1.12")], IPAddress.Parse("192.168.50.2"))],
-        Services = [new OverlayService("web", [IPAddress.Parse("10.0.1.2")], [new OverlayBackend("web.1", [IPAddress.Parse("10.0.1.11")])])],
+        Services =
+        [
+            new OverlayService("web", [IPAddress.Parse("10.0.1.2")], [new OverlayBackend("web.1", [IPAddress.Parse("10.0.1.11")])]),
+        ],
     };
 
     private static readonly HostNetworks Desired = new(IPAddress.Parse("192.168.50.1"), [Back]) { Keys = [new VxlanKey(1, new byte[16])] };
@@ -40,9 +43,11 @@ public sealed class OverlayPlanTests
         HostNetworks safe = new HostEncryption(host, hasNftables: false, iptables: null).Apply(desired, isRead: true, [], failures);
 
         Assert.Single(failures);
-        Assert.DoesNotContain(
-            new OverlayPlan(hasIpvs: false).CreatePlans(safe).SelectMany(static p => p.Entries),
-            static e => e is LinkEntry { Kind: "vxlan" });
-        Assert.Contains(new OverlayPlan(hasIpvs: false).CreatePlans(desired).SelectMany(static p => p.Entries), static e => e is LinkEntry { Kind: "vxlan" });
+        Assert.DoesNotContain(new OverlayPlan(hasIpvs: false).CreatePlans(safe).SelectMany(static p => p.Entries), static e =>
+            e is LinkEntry { Kind: "vxlan" }
+        );
+        Assert.Contains(new OverlayPlan(hasIpvs: false).CreatePlans(desired).SelectMany(static p => p.Entries), static e =>
+            e is LinkEntry { Kind: "vxlan" }
+        );
     }
 }

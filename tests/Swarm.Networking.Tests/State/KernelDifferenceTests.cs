@@ -10,23 +10,31 @@ namespace Swarm.Networking.Tests.State;
 public sealed class KernelDifferenceTests
 {
     [Fact]
-    public void Between_AnyTwoStates_LeadsFromOneToTheOther() => Gen.Select(Model.States, Model.States).Sample(static (present, desired) =>
-    {
-        var kernel = new Model();
-        kernel.Put(present);
-        kernel.Apply(KernelDifference.Between(present, desired));
-        Assert.Equal(desired.ToHashSet(), kernel.Entries.ToHashSet());
-    });
+    public void Between_AnyTwoStates_LeadsFromOneToTheOther() =>
+        Gen.Select(Model.States, Model.States)
+            .Sample(
+                static (present, desired) =>
+                {
+                    var kernel = new Model();
+                    kernel.Put(present);
+                    kernel.Apply(KernelDifference.Between(present, desired));
+                    Assert.Equal(desired.ToHashSet(), kernel.Entries.ToHashSet());
+                }
+            );
 
     [Fact]
-    public void Between_TheSameInAnotherOrder_IsNothing() => Model.States.Sample(static state =>
-        KernelDifference.Between(state, [.. state.Reverse()]).Count == 0);
+    public void Between_TheSameInAnotherOrder_IsNothing() =>
+        Model.States.Sample(static state => KernelDifference.Between(state, [.. state.Reverse()]).Count == 0);
 
     [Fact]
-    public void Between_TouchesOnlyWhatIsDifferent() => Gen.Select(Model.States, Model.States).Sample(static (present, desired) =>
-    {
-        HashSet<KernelEntry> same = [.. present];
-        same.IntersectWith(desired);
-        Assert.DoesNotContain(KernelDifference.Between(present, desired), change => same.Contains(change.Entry));
-    });
+    public void Between_TouchesOnlyWhatIsDifferent() =>
+        Gen.Select(Model.States, Model.States)
+            .Sample(
+                static (present, desired) =>
+                {
+                    HashSet<KernelEntry> same = [.. present];
+                    same.IntersectWith(desired);
+                    Assert.DoesNotContain(KernelDifference.Between(present, desired), change => same.Contains(change.Entry));
+                }
+            );
 }

@@ -23,20 +23,22 @@ internal sealed class Model
     private readonly Dictionary<object, KernelEntry> _entries = [];
 
     /// <summary>Generates valid states of the kernel.</summary>
-    public static readonly Gen<KernelEntry[]> States = Gen.Int[0, 2].Array[s_all.Length].Select(static ways =>
-    {
-        var state = new Dictionary<object, KernelEntry>();
-        for (int i = 0; i < ways.Length; i++)
+    public static readonly Gen<KernelEntry[]> States = Gen.Int[0, 2]
+        .Array[s_all.Length]
+        .Select(static ways =>
         {
-            KernelEntry entry = ways[i] == 2 ? s_all[i].Other : s_all[i].One;
-            if (ways[i] > 0 && (entry.Parent is not { } parent || state.ContainsKey(parent)))
+            var state = new Dictionary<object, KernelEntry>();
+            for (int i = 0; i < ways.Length; i++)
             {
-                state.Add(entry.Key, entry);
+                KernelEntry entry = ways[i] == 2 ? s_all[i].Other : s_all[i].One;
+                if (ways[i] > 0 && (entry.Parent is not { } parent || state.ContainsKey(parent)))
+                {
+                    state.Add(entry.Key, entry);
+                }
             }
-        }
 
-        return state.Values.ToArray();
-    });
+            return state.Values.ToArray();
+        });
 
     public IReadOnlyCollection<KernelEntry> Entries => _entries.Values;
 
@@ -76,7 +78,8 @@ internal sealed class Model
 
     private static KernelEntry Address(string link, int number) => new AddressEntry(link, new IPAddress([10, 0, 0, (byte)number]), 24);
 
-    private static KernelEntry Service(IpvsServiceKey key, string scheduler) => new ServiceEntry(new IpvsService(key) { Scheduler = scheduler });
+    private static KernelEntry Service(IpvsServiceKey key, string scheduler) =>
+        new ServiceEntry(new IpvsService(key) { Scheduler = scheduler });
 
     private static KernelEntry Destination(IpvsServiceKey service, int number, int weight) =>
         new DestinationEntry(service, new IpvsDestination(new IPAddress([10, 0, 1, (byte)number]), 0) { Weight = weight });

@@ -15,7 +15,17 @@ public sealed class ElectionTimerTests
             if (i % 5 == 4)
             {
                 // The log of this candidate is shorter, so it cannot win.
-                node.Step(new RaftMessage { Type = MessageType.MsgVote, From = 2, To = 1, Term = node.Term + 1, LogTerm = 1, Index = 3 });
+                node.Step(
+                    new RaftMessage
+                    {
+                        Type = MessageType.MsgVote,
+                        From = 2,
+                        To = 1,
+                        Term = node.Term + 1,
+                        LogTerm = 1,
+                        Index = 3,
+                    }
+                );
             }
 
             Work(node);
@@ -32,7 +42,15 @@ public sealed class ElectionTimerTests
         RawNode node = Make();
         for (int i = 0; i < 5 + times; i++)
         {
-            node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = 3 });
+            node.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    From = 2,
+                    To = 1,
+                    Term = 3,
+                }
+            );
             Work(node);
             for (int tick = i < 5 ? 1 : silence; tick > 0 && node.Leader == 2; tick--)
             {
@@ -41,7 +59,15 @@ public sealed class ElectionTimerTests
             }
         }
 
-        node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = node.Term });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                To = 1,
+                Term = node.Term,
+            }
+        );
         Work(node);
         int waited = 0;
         while (node.Role == RaftRole.Follower && waited < 1000)
@@ -60,7 +86,15 @@ public sealed class ElectionTimerTests
         RawNode node = Make(preVote: true);
         for (int i = 0; i < 3; i++)
         {
-            node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = 3 });
+            node.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    From = 2,
+                    To = 1,
+                    Term = 3,
+                }
+            );
             for (int tick = i < 2 ? 60 : 100; tick > 0; tick--)
             {
                 Work(node);
@@ -102,7 +136,16 @@ public sealed class ElectionTimerTests
                 node.Tick();
             }
 
-            node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = 3, Context = round });
+            node.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    From = 2,
+                    To = 1,
+                    Term = 3,
+                    Context = round,
+                }
+            );
             Work(node);
         }
     }
@@ -114,9 +157,25 @@ public sealed class ElectionTimerTests
     {
         RawNode node = Make(checkQuorum);
         Work(node);
-        node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = 9 });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                To = 1,
+                Term = 9,
+            }
+        );
         Work(node);
-        node.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 3, To = 1, Term = 5 });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 3,
+                To = 1,
+                Term = 5,
+            }
+        );
         RaftMessage answer = Assert.Single(node.TakeReady().Messages.ToArray());
         Assert.Equal((MessageType.MsgAppResp, 3UL, 9UL), (answer.Type, answer.To, answer.Term));
     }
@@ -131,7 +190,9 @@ public sealed class ElectionTimerTests
             {
                 foreach (int[] one in drawn)
                 {
-                    Assert.DoesNotContain(drawn, other => !ReferenceEquals(one, other) && one.AsSpan(shift, 30).SequenceEqual(other.AsSpan(0, 30)));
+                    Assert.DoesNotContain(drawn, other =>
+                        !ReferenceEquals(one, other) && one.AsSpan(shift, 30).SequenceEqual(other.AsSpan(0, 30))
+                    );
                 }
             }
         }
@@ -141,7 +202,16 @@ public sealed class ElectionTimerTests
     private static int[] Timeouts(ulong id, ulong seed)
     {
         var state = new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([id, 9])) };
-        var node = new RawNode(new RaftOptions { Id = id, PreVote = false, CheckQuorum = false, Seed = seed }, state);
+        var node = new RawNode(
+            new RaftOptions
+            {
+                Id = id,
+                PreVote = false,
+                CheckQuorum = false,
+                Seed = seed,
+            },
+            state
+        );
         int[] timeouts = new int[40];
         for (int i = 0; i < timeouts.Length; i++)
         {
@@ -168,7 +238,16 @@ public sealed class ElectionTimerTests
                 new(2, 4, default),
             },
         };
-        return new RawNode(new RaftOptions { Id = 1, PreVote = preVote, CheckQuorum = checkQuorum, Seed = 1 }, state);
+        return new RawNode(
+            new RaftOptions
+            {
+                Id = 1,
+                PreVote = preVote,
+                CheckQuorum = checkQuorum,
+                Seed = 1,
+            },
+            state
+        );
     }
 
     private static void Work(RawNode node)

@@ -37,16 +37,22 @@ public sealed class InitialStateTests
         Assert.Throws<ArgumentException>(() => Start(new HardState(1, 0, 0), SnapshotMetadata.None, 1, 1, 2));
 
     [Fact]
-    public void LogWithAGapBehindTheSnapshot_IsRejected() => Assert.Throws<ArgumentException>(() => new RawNode(
-        new RaftOptions { Id = 1 },
-        new RaftInitialState { HardState = new HardState(2, 0, 0), Entries = new LogEntry[] { new(2, 7, default) } }));
+    public void LogWithAGapBehindTheSnapshot_IsRejected() =>
+        Assert.Throws<ArgumentException>(() =>
+            new RawNode(
+                new RaftOptions { Id = 1 },
+                new RaftInitialState { HardState = new HardState(2, 0, 0), Entries = new LogEntry[] { new(2, 7, default) } }
+            )
+        );
 
-    private static RawNode Start(HardState hard, SnapshotMetadata snapshot, params ulong[] terms) => new(
-        new RaftOptions { Id = 1 },
-        new RaftInitialState
-        {
-            HardState = hard,
-            Snapshot = snapshot,
-            Entries = terms.Select(static (term, i) => new LogEntry(term, (ulong)i + 1, default)).ToArray(),
-        });
+    private static RawNode Start(HardState hard, SnapshotMetadata snapshot, params ulong[] terms) =>
+        new(
+            new RaftOptions { Id = 1 },
+            new RaftInitialState
+            {
+                HardState = hard,
+                Snapshot = snapshot,
+                Entries = terms.Select(static (term, i) => new LogEntry(term, (ulong)i + 1, default)).ToArray(),
+            }
+        );
 }

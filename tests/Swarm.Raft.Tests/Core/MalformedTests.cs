@@ -9,13 +9,17 @@ public sealed class MalformedTests
     {
         RawNode node = Leader();
         ulong last = node.LastIndex;
-        Assert.Throws<ArgumentException>(() => node.Step(new RaftMessage
-        {
-            Type = MessageType.MsgProp,
-            From = 2,
-            To = 1,
-            Entries = new[] { new LogEntry(0, 0, new byte[] { 0xff }, EntryType.ConfChange) },
-        }));
+        Assert.Throws<ArgumentException>(() =>
+            node.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgProp,
+                    From = 2,
+                    To = 1,
+                    Entries = new[] { new LogEntry(0, 0, new byte[] { 0xff }, EntryType.ConfChange) },
+                }
+            )
+        );
         Assert.Equal(last, node.LastIndex);
     }
 
@@ -27,16 +31,20 @@ public sealed class MalformedTests
     {
         RawNode node = Leader();
         ulong last = node.LastIndex;
-        Assert.Throws<ArgumentException>(() => node.Step(new RaftMessage
-        {
-            Type = MessageType.MsgApp,
-            From = 2,
-            To = 1,
-            Term = 2,
-            Index = last,
-            LogTerm = 1,
-            Entries = new[] { new LogEntry(2, last + 1, default), new LogEntry(2, last + 2, new byte[] { data }, type) },
-        }));
+        Assert.Throws<ArgumentException>(() =>
+            node.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgApp,
+                    From = 2,
+                    To = 1,
+                    Term = 2,
+                    Index = last,
+                    LogTerm = 1,
+                    Entries = new[] { new LogEntry(2, last + 1, default), new LogEntry(2, last + 2, new byte[] { data }, type) },
+                }
+            )
+        );
         Assert.Equal((last, 1UL), (node.LastIndex, node.Term));
     }
 
@@ -48,7 +56,15 @@ public sealed class MalformedTests
     public void TransferRequest_ForwardedByEtcdsMembers_HasTheirTerm()
     {
         RawNode node = Leader();
-        node.Step(new RaftMessage { Type = MessageType.MsgTransferLeader, From = 2, To = 1, Term = node.Term });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgTransferLeader,
+                From = 2,
+                To = 1,
+                Term = node.Term,
+            }
+        );
         Assert.Equal(2UL, node.Status.TransferTarget);
     }
 
@@ -60,16 +76,41 @@ public sealed class MalformedTests
     [InlineData((MessageType)11, 1UL)]
     [InlineData(MessageType.MsgSnap, 1UL)]
     public void Message_ThatNobodySends_IsRejected(MessageType type, ulong term) =>
-        Assert.Throws<ArgumentException>(() => Leader().Step(new RaftMessage { Type = type, From = 2, To = 1, Term = term }));
+        Assert.Throws<ArgumentException>(() =>
+            Leader()
+                .Step(
+                    new RaftMessage
+                    {
+                        Type = type,
+                        From = 2,
+                        To = 1,
+                        Term = term,
+                    }
+                )
+        );
 
     private static RawNode Leader()
     {
         var node = new RawNode(
-            new RaftOptions { Id = 1, PreVote = false, CheckQuorum = false },
-            new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2])) });
+            new RaftOptions
+            {
+                Id = 1,
+                PreVote = false,
+                CheckQuorum = false,
+            },
+            new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2])) }
+        );
         node.Campaign();
         node.Advance(node.TakeReady());
-        node.Step(new RaftMessage { Type = MessageType.MsgVoteResp, From = 2, To = 1, Term = 1 });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgVoteResp,
+                From = 2,
+                To = 1,
+                Term = 1,
+            }
+        );
         Assert.Equal(RaftRole.Leader, node.Role);
         return node;
     }

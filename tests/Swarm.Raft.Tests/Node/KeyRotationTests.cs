@@ -17,8 +17,11 @@ public sealed class KeyRotationTests
         {
             var disks = new SortedDictionary<ulong, Encrypted>();
             var group = new SimulatedGroup(
-                seed, members, static o => (o.SnapshotEntries, o.KeepEntries) = (7, 5),
-                (id, begin) => disks[id] = new Encrypted(id, seed, begin));
+                seed,
+                members,
+                static o => (o.SnapshotEntries, o.KeepEntries) = (7, 5),
+                (id, begin) => disks[id] = new Encrypted(id, seed, begin)
+            );
             foreach ((ulong id, Encrypted disk) in disks)
             {
                 disk.Attach(group, id);
@@ -174,8 +177,12 @@ public sealed class KeyRotationTests
             }
 
             return RaftDisk.Open(
-                new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes }, new LogIdentity("simulated", _id),
-                out recovered, _cipher, _files);
+                new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+                new LogIdentity("simulated", _id),
+                out recovered,
+                _cipher,
+                _files
+            );
         }
     }
 

@@ -79,8 +79,6 @@ internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
             }
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -30,11 +30,15 @@ internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
         return this;
     }
 
-    void IMemberStorage.Crash()
-    {
-    }
+    void IMemberStorage.Crash() { }
 
-    public RaftInitialState Recover() => new() { HardState = _hard, Snapshot = _snapshot, Entries = _entries.ToArray() };
+    public RaftInitialState Recover() =>
+        new()
+        {
+            HardState = _hard,
+            Snapshot = _snapshot,
+            Entries = _entries.ToArray(),
+        };
 
     public void Write(ReadOnlySpan<Ready> batches)
     {

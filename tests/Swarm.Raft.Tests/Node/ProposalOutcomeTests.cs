@@ -13,10 +13,17 @@ public sealed class ProposalOutcomeTests
 
         // These entries follow the five changes that created the group and the leader's first entry. Member 5 has all three. Member 4 leads
         // without them.
-        member.Receive(new RaftMessage
-        {
-            Type = MessageType.MsgApp, From = 4, Term = 3, Index = 6, LogTerm = 2, Entries = new[] { new LogEntry(3, 7, default) },
-        });
+        member.Receive(
+            new RaftMessage
+            {
+                Type = MessageType.MsgApp,
+                From = 4,
+                Term = 3,
+                Index = 6,
+                LogTerm = 2,
+                Entries = new[] { new LogEntry(3, 7, default) },
+            }
+        );
         Assert.All(old, static answer => Assert.False(answer.IsCompleted));
 
         // No entry is committed at the old positions. With the votes of 2 and 3, member 5 could still lead and commit its own entries

@@ -42,7 +42,14 @@ public sealed class RaftMetricsTests
         member.Lead(2);
 
         Task<object?> lost = member.Propose("lost");
-        member.Receive(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, Term = member.Node.Term + 1 });
+        member.Receive(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                Term = member.Node.Term + 1,
+            }
+        );
 
         Assert.False(lost.IsCompletedSuccessfully);
         Assert.Empty(commits.Read(("swarm.raft.group", group)));

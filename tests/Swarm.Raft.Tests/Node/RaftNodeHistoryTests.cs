@@ -16,8 +16,11 @@ public sealed class RaftNodeHistoryTests
     public void RandomHistories_NothingAcknowledgedIsLost_NothingRejectedHappens_ReadsAreLinearisable(bool onDisk)
     {
         string? desired = Environment.GetEnvironmentVariable("SWARM_RAFT_SEEDS");
-        int[] seeds = desired is null ? [.. Enumerable.Range(1, TestSeeds.Of(60))] : desired.Contains('-', StringComparison.Ordinal)
-            ? [.. Enumerable.Range(Number(desired.Split('-')[0]), Number(desired.Split('-')[1]) - Number(desired.Split('-')[0]) + 1)] : [Number(desired)];
+        int[] seeds =
+            desired is null ? [.. Enumerable.Range(1, TestSeeds.Of(60))]
+            : desired.Contains('-', StringComparison.Ordinal)
+                ? [.. Enumerable.Range(Number(desired.Split('-')[0]), Number(desired.Split('-')[1]) - Number(desired.Split('-')[0]) + 1)]
+            : [Number(desired)];
         foreach (int seed in seeds)
         {
             try
@@ -47,13 +50,18 @@ public sealed class RaftNodeHistoryTests
         {
             _random = new Random(seed);
             bool lease = seed % 3 == 0;
-            _group = new SimulatedGroup(seed, seed % 2 == 0 ? 3 : 5, o =>
-            {
-                (o.SnapshotEntries, o.KeepEntries) = (20, 5);
-                o.Core.ReadMode = lease ? ReadMode.Lease : ReadMode.Quorum;
-                o.Core.MaxMessageBytes = 200;
-                o.Core.MaxInflightMessages = 4;
-            }, onDisk ? (id, begin) => new SimulatedDiskStorage(id, seed, begin) : null);
+            _group = new SimulatedGroup(
+                seed,
+                seed % 2 == 0 ? 3 : 5,
+                o =>
+                {
+                    (o.SnapshotEntries, o.KeepEntries) = (20, 5);
+                    o.Core.ReadMode = lease ? ReadMode.Lease : ReadMode.Quorum;
+                    o.Core.MaxMessageBytes = 200;
+                    o.Core.MaxInflightMessages = 4;
+                },
+                onDisk ? (id, begin) => new SimulatedDiskStorage(id, seed, begin) : null
+            );
         }
 
         public void Run()

@@ -268,7 +268,8 @@ public sealed class RaftNodeTests
             var group = new SimulatedGroup(seed, 1);
             SimulatedGroup.Member leader = group.Elect();
             List<Task<object?>> changes = [];
-            void Next() => changes.Add(leader.Node!.ChangeMembersAsync(new ConfChange(ConfChangeType.AddLearnerNode, (ulong)changes.Count + 2)));
+            void Next() =>
+                changes.Add(leader.Node!.ChangeMembersAsync(new ConfChange(ConfChangeType.AddLearnerNode, (ulong)changes.Count + 2)));
             leader.Machine.OnMembersChanged = () =>
             {
                 if (changes.Count < 5)
@@ -278,7 +279,9 @@ public sealed class RaftNodeTests
             };
             Next();
             group.Until(() => changes.TrueForAll(static change => change.IsCompleted));
-            Assert.All(changes, change => Assert.True(change.IsCompletedSuccessfully, $"seed {seed}: {change.Exception?.InnerException?.Message}"));
+            Assert.All(changes, change =>
+                Assert.True(change.IsCompletedSuccessfully, $"seed {seed}: {change.Exception?.InnerException?.Message}")
+            );
             Assert.Equal([2UL, 3, 4, 5, 6], leader.Machine.Members!.Learners);
         }
     }
@@ -308,7 +311,11 @@ public sealed class RaftNodeTests
         SimulatedGroup.Member member = group.Members[2];
         var message = new RaftMessage
         {
-            Type = MessageType.MsgSnap, From = 1, To = 2, Term = 9, Snapshot = new SnapshotMetadata(100, 9, new ConfState([1, 2, 3])),
+            Type = MessageType.MsgSnap,
+            From = 1,
+            To = 2,
+            Term = 9,
+            Snapshot = new SnapshotMetadata(100, 9, new ConfState([1, 2, 3])),
         };
         member.Storage.Failure = atTheEnd ? null : new IOException("broken");
         Assert.Throws<IOException>(() =>

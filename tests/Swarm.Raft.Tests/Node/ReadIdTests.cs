@@ -24,11 +24,26 @@ public sealed class ReadIdTests
         var transport = new Transport();
         var state = RaftInitialState.Bootstrap(new ConfChange(ConfChangeType.AddNode, 1), new ConfChange(ConfChangeType.AddNode, 2));
         var node = new RaftNode(
-            new RaftNodeOptions { Core = { Id = 1, Seed = 7 } }, state, MemoryStorage.Of(state), new ListMachine(), transport, null,
-            new RaftWorkQueues(workQueue, workQueue, workQueue, workQueue), time);
+            new RaftNodeOptions { Core = { Id = 1, Seed = 7 } },
+            state,
+            MemoryStorage.Of(state),
+            new ListMachine(),
+            transport,
+            null,
+            new RaftWorkQueues(workQueue, workQueue, workQueue, workQueue),
+            time
+        );
         node.Start();
         workQueue.Run();
-        node.Receive(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, To = 1, Term = 1 });
+        node.Receive(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                To = 1,
+                Term = 1,
+            }
+        );
         workQueue.Run();
         _ = node.ReadBarrierAsync();
         workQueue.Run();
@@ -56,6 +71,7 @@ public sealed class ReadIdTests
 
         public void Send(ReadOnlySpan<RaftMessage> messages) => Sent.AddRange(messages.ToArray());
 
-        public void SendSnapshot(RaftMessage message, Func<Stream?> open) => throw new InvalidOperationException("this test sends no snapshots");
+        public void SendSnapshot(RaftMessage message, Func<Stream?> open) =>
+            throw new InvalidOperationException("this test sends no snapshots");
     }
 }

@@ -34,7 +34,12 @@ internal sealed class SimulatedDiskStorage : IMemberStorage
         _files.CutPower();
     }
 
-    private RaftDisk Open(out RaftRecovery recovered) => RaftDisk.Open(
-        new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes }, new LogIdentity("simulated", _id),
-        out recovered, null, _files);
+    private RaftDisk Open(out RaftRecovery recovered) =>
+        RaftDisk.Open(
+            new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            new LogIdentity("simulated", _id),
+            out recovered,
+            null,
+            _files
+        );
 }

@@ -17,7 +17,11 @@ internal sealed class SimulatedGroup
     private int _incarnation;
 
     public SimulatedGroup(
-        int seed, int members, Action<RaftNodeOptions>? configure = null, Func<ulong, RaftInitialState, IMemberStorage>? storage = null)
+        int seed,
+        int members,
+        Action<RaftNodeOptions>? configure = null,
+        Func<ulong, RaftInitialState, IMemberStorage>? storage = null
+    )
     {
         _storage = storage ?? ((_, begin) => MemoryStorage.Of(begin));
         _random = new Random(seed);
@@ -66,8 +70,15 @@ internal sealed class SimulatedGroup
         member.Machine = new ListMachine();
         IRaftStorage storage = member.Disk.Open(out RaftInitialState state);
         member.Node = new RaftNode(
-            options, state, storage, member.Machine, new Transport(this, id), member.Machine,
-            new RaftWorkQueues(workQueues[0], workQueues[1], workQueues[2], workQueues[3]), Time);
+            options,
+            state,
+            storage,
+            member.Machine,
+            new Transport(this, id),
+            member.Machine,
+            new RaftWorkQueues(workQueues[0], workQueues[1], workQueues[2], workQueues[3]),
+            Time
+        );
         BeforeStart(member.Node);
         member.Node.Start();
     }
@@ -99,7 +110,9 @@ internal sealed class SimulatedGroup
             Step();
         }
 
-        Assert.Fail($"The condition is still false after {steps} steps: " + string.Join("; ", Members.Values.Select(static m => m.ToString())));
+        Assert.Fail(
+            $"The condition is still false after {steps} steps: " + string.Join("; ", Members.Values.Select(static m => m.ToString()))
+        );
     }
 
     public void Run(int steps)
@@ -146,13 +159,21 @@ internal sealed class SimulatedGroup
         }
     }
 
-    private void Deliver(RaftMessage message) => _network.Add((message.From, message.To, () =>
-    {
-        if (Members.TryGetValue(message.To, out Member? member))
-        {
-            member.Node?.Receive(message);
-        }
-    }, null));
+    private void Deliver(RaftMessage message) =>
+        _network.Add(
+            (
+                message.From,
+                message.To,
+                () =>
+                {
+                    if (Members.TryGetValue(message.To, out Member? member))
+                    {
+                        member.Node?.Receive(message);
+                    }
+                },
+                null
+            )
+        );
 
     internal sealed class Member(ulong id, IMemberStorage disk)
     {
@@ -168,9 +189,11 @@ internal sealed class SimulatedGroup
 
         public WorkQueue[] WorkQueues { get; set; } = [];
 
-        public override string ToString() => Node is null
-            ? $"{Id} down" : $"{Id} term {Node.Term} leader {Node.Leader} applied {Node.AppliedIndex} "
-                + $"said {Machine.Said.Count} {string.Join(", ", Machine.Failures)}";
+        public override string ToString() =>
+            Node is null
+                ? $"{Id} down"
+                : $"{Id} term {Node.Term} leader {Node.Leader} applied {Node.AppliedIndex} "
+                    + $"said {Machine.Said.Count} {string.Join(", ", Machine.Failures)}";
     }
 
     internal sealed class WorkQueue : IRaftWorkQueue
@@ -210,11 +233,21 @@ internal sealed class SimulatedGroup
 
             var copy = new MemoryStream();
             content.CopyTo(copy);
-            group._network.Add((self, message.To, () =>
-            {
-                bool arrived = group.Members.TryGetValue(message.To, out Member? member) && member.Node is { } node && Receive(node, message, copy);
-                sender.ReportSnapshot(message.To, arrived);
-            }, () => sender.ReportSnapshot(message.To, arrived: false)));
+            group._network.Add(
+                (
+                    self,
+                    message.To,
+                    () =>
+                    {
+                        bool arrived =
+                            group.Members.TryGetValue(message.To, out Member? member)
+                            && member.Node is { } node
+                            && Receive(node, message, copy);
+                        sender.ReportSnapshot(message.To, arrived);
+                    },
+                    () => sender.ReportSnapshot(message.To, arrived: false)
+                )
+            );
         }
 
         private static bool Receive(RaftNode node, RaftMessage message, MemoryStream content)

@@ -16,12 +16,30 @@ internal sealed class SingleMember : IRaftTransport
     /// <param name="configure">Changes the options. By default, pre-votes are off.</param>
     internal SingleMember(int members, Action<RaftNodeOptions>? configure = null)
     {
-        var options = new RaftNodeOptions { Core = { Id = 1, Seed = 7, PreVote = false, ForwardProposals = false } };
+        var options = new RaftNodeOptions
+        {
+            Core =
+            {
+                Id = 1,
+                Seed = 7,
+                PreVote = false,
+                ForwardProposals = false,
+            },
+        };
         configure?.Invoke(options);
-        RaftInitialState state = RaftInitialState.Bootstrap(
-            [.. Enumerable.Range(1, members).Select(static id => new ConfChange(ConfChangeType.AddNode, (ulong)id))]);
+        RaftInitialState state = RaftInitialState.Bootstrap([
+            .. Enumerable.Range(1, members).Select(static id => new ConfChange(ConfChangeType.AddNode, (ulong)id)),
+        ]);
         Node = new RaftNode(
-            options, state, MemoryStorage.Of(state), Machine, this, Machine, new RaftWorkQueues(_deciding, _writing, Applying, new WorkQueue()), _time);
+            options,
+            state,
+            MemoryStorage.Of(state),
+            Machine,
+            this,
+            Machine,
+            new RaftWorkQueues(_deciding, _writing, Applying, new WorkQueue()),
+            _time
+        );
         Node.Start();
         Run();
     }
@@ -37,7 +55,8 @@ internal sealed class SingleMember : IRaftTransport
 
     public void Send(ReadOnlySpan<RaftMessage> messages) => Sent.AddRange(messages.ToArray());
 
-    public void SendSnapshot(RaftMessage message, Func<Stream?> open) => throw new InvalidOperationException("this test sends no snapshots");
+    public void SendSnapshot(RaftMessage message, Func<Stream?> open) =>
+        throw new InvalidOperationException("this test sends no snapshots");
 
     internal void Run()
     {
@@ -70,7 +89,14 @@ internal sealed class SingleMember : IRaftTransport
         Run();
         foreach (ulong voter in voters)
         {
-            Receive(new RaftMessage { Type = MessageType.MsgVoteResp, From = voter, Term = Node.Term });
+            Receive(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgVoteResp,
+                    From = voter,
+                    Term = Node.Term,
+                }
+            );
         }
     }
 

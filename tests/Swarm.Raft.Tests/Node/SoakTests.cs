@@ -51,9 +51,14 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         var workQueues = RaftWorkQueues.OfThreads(1);
         var machine = new SoakMachine(32);
         await using var node = new RaftNode(
-            new RaftNodeOptions { Core = { Id = 1, Seed = 1 } }, first,
-            new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing), machine, new Nowhere(),
-            null, workQueues);
+            new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
+            first,
+            new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
+            machine,
+            new Nowhere(),
+            null,
+            workQueues
+        );
         node.Start();
         node.Campaign();
         while (node.LeadingTerm == 0)
@@ -68,7 +73,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         TimeSpan next = TimeSpan.Zero;
         long entries = 0;
         var sample = new Sample();
-        Say($"{"time",8} {"entries",9} {"snapshots",9} {"longest ms",10} {"heap MiB",9} {"RSS MiB",8} {"disk MiB",9}");
+        Say($"{"time", 8} {"entries", 9} {"snapshots", 9} {"longest ms", 10} {"heap MiB", 9} {"RSS MiB", 8} {"disk MiB", 9}");
         while (clock.Elapsed < time || machine.Snapshots < MinSnapshots)
         {
             byte[] data = GC.AllocateUninitializedArray<byte>(EntryBytes);
@@ -92,7 +97,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
             if (sample.Count == 6)
             {
                 samples.Add(sample);
-                Say($"{clock.Elapsed:mm\\:ss\\.f} {entries,9} {machine.Snapshots,9} {longest.TotalMilliseconds,10:0.0} {sample}");
+                Say($"{clock.Elapsed:mm\\:ss\\.f} {entries, 9} {machine.Snapshots, 9} {longest.TotalMilliseconds, 10:0.0} {sample}");
                 sample = new Sample();
             }
         }
@@ -106,7 +111,8 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
 
         // The length of the log depends on the speed of the disk, because entries are written during a snapshot, too.
         // The last snapshot may still be in progress, with its buffers.
-        long inLog = 0, inUse = 0;
+        long inLog = 0,
+            inUse = 0;
         await Eventually.TrueAsync("unused memory is released", async () =>
         {
             RaftStatus status = await node.GetStatusAsync();
@@ -114,12 +120,16 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
             inUse = (GC.GetTotalMemory(forceFullCollection: true) / Mebibyte) - elsewhere;
             return inUse < inLog + MaxInUse;
         });
-        Say($"{entries / clock.Elapsed.TotalSeconds:0} entries/s; {inUse} MiB are in use, {inLog} MiB of them in the log" +
-            $" ({elsewhere} MiB in other places)");
+        Say(
+            $"{entries / clock.Elapsed.TotalSeconds:0} entries/s; {inUse} MiB are in use, {inLog} MiB of them in the log"
+                + $" ({elsewhere} MiB in other places)"
+        );
         Say($"{machine.AppliedMeanwhile} of {entries} were applied while one of {machine.Snapshots} snapshots was written");
         Assert.True(Minutes is null || longest < MaxDelay, $"a proposal took {longest}");
-        Assert.True(machine.AppliedMeanwhile > machine.Snapshots, $"{machine.AppliedMeanwhile} entries were applied during " +
-            $"{machine.Snapshots} snapshots");
+        Assert.True(
+            machine.AppliedMeanwhile > machine.Snapshots,
+            $"{machine.AppliedMeanwhile} entries were applied during " + $"{machine.Snapshots} snapshots"
+        );
         Assert.All(samples, static s => Assert.True(s is { Heap: < MaxHeap, Resident: < MaxResident, Disk: < MaxDisk }, s.ToString()));
         if (time >= TimeSpan.FromMinutes(2))
         {
@@ -155,10 +165,11 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
                 Count + 1,
                 Math.Max(Heap, GC.GetTotalMemory(forceFullCollection: false) / Mebibyte),
                 Math.Max(Resident, self.WorkingSet64 / Mebibyte),
-                Math.Max(Disk, disk / Mebibyte));
+                Math.Max(Disk, disk / Mebibyte)
+            );
         }
 
-        public override string ToString() => $"{Heap,9} {Resident,8} {Disk,9}";
+        public override string ToString() => $"{Heap, 9} {Resident, 8} {Disk, 9}";
 
         private static long Length(FileInfo file)
         {
@@ -181,6 +192,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
             // There are no other members.
         }
 
-        public void SendSnapshot(RaftMessage message, Func<Stream?> open) => throw new InvalidOperationException("there are no other members");
+        public void SendSnapshot(RaftMessage message, Func<Stream?> open) =>
+            throw new InvalidOperationException("there are no other members");
     }
 }

@@ -22,7 +22,9 @@ public sealed class WaitingReadTests
         Assert.Equal(RaftErrorCode.Busy, SingleMember.Rejection(Read(member)));
         member.Applying.IsHeld = false;
         member.Run();
-        Assert.All((Task[])[Read(member), Read(member), Read(member), Read(member)], static read => Assert.True(read.IsCompletedSuccessfully));
+        Assert.All((Task[])[Read(member), Read(member), Read(member), Read(member)], static read =>
+            Assert.True(read.IsCompletedSuccessfully)
+        );
     }
 
     [Fact]

@@ -29,7 +29,14 @@ public sealed class Section51And52Tests
         var subject = new TestMember([1, 2, 3], hard: new HardState(5, 0, 0));
         HardState before = subject.Node.Status.HardState;
 
-        RaftMessage[] answers = subject.Step(new RaftMessage { Type = type, From = 2, Term = 4 });
+        RaftMessage[] answers = subject.Step(
+            new RaftMessage
+            {
+                Type = type,
+                From = 2,
+                Term = 4,
+            }
+        );
 
         Assert.Empty(answers);
         Assert.Equal(before, subject.Node.Status.HardState);
@@ -42,7 +49,19 @@ public sealed class Section51And52Tests
     {
         var subject = new TestMember([1, 2, 3], [1], new HardState(5, 0, 0));
 
-        RaftMessage answer = Assert.Single(subject.Step(new RaftMessage { Type = type, From = 2, Term = 4, Index = 1, LogTerm = 1, Commit = 1 }));
+        RaftMessage answer = Assert.Single(
+            subject.Step(
+                new RaftMessage
+                {
+                    Type = type,
+                    From = 2,
+                    Term = 4,
+                    Index = 1,
+                    LogTerm = 1,
+                    Commit = 1,
+                }
+            )
+        );
 
         Assert.Equal((MessageType.MsgAppResp, 5UL), (answer.Type, answer.Term));
         Assert.Equal((0UL, 0UL), (subject.Node.Leader, subject.Node.Committed));
@@ -76,7 +95,10 @@ public sealed class Section51And52Tests
         }
 
         Assert.Equal((RaftRole.Candidate, term + 1, 1UL), (subject.Node.Role, subject.Node.Term, subject.Node.Status.HardState.Vote));
-        Assert.Equal([(2UL, term + 1), (3UL, term + 1)], sent.Where(static m => m.Type == MessageType.MsgVote).Select(static m => (m.To, m.Term)));
+        Assert.Equal(
+            [(2UL, term + 1), (3UL, term + 1)],
+            sent.Where(static m => m.Type == MessageType.MsgVote).Select(static m => (m.To, m.Term))
+        );
     }
 
     [Theory]
@@ -152,9 +174,22 @@ public sealed class Section51And52Tests
     [Fact]
     public void S52_Vote_IsPromisedOnlyOnceItIsWritten()
     {
-        var options = new RaftOptions { Id = 1, PreVote = false, CheckQuorum = false };
+        var options = new RaftOptions
+        {
+            Id = 1,
+            PreVote = false,
+            CheckQuorum = false,
+        };
         var node = new RawNode(options, new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([1, 2, 3])) });
-        node.Step(new RaftMessage { Type = MessageType.MsgVote, From = 2, To = 1, Term = 1 });
+        node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgVote,
+                From = 2,
+                To = 1,
+                Term = 1,
+            }
+        );
 
         Ready ready = node.TakeReady();
 
@@ -204,7 +239,10 @@ public sealed class Section51And52Tests
         int collisions = 0;
         for (ulong seed = 0; seed < 400; seed++)
         {
-            TestMember[] members = [.. Enumerable.Range(1, 5).Select(id => new TestMember([1, 2, 3, 4, 5], set: o => o.Seed = seed, id: (ulong)id))];
+            TestMember[] members =
+            [
+                .. Enumerable.Range(1, 5).Select(id => new TestMember([1, 2, 3, 4, 5], set: o => o.Seed = seed, id: (ulong)id)),
+            ];
             while (members.All(static m => m.Node.Role == RaftRole.Follower))
             {
                 Array.ForEach(members, static m => m.Tick());
@@ -224,7 +262,14 @@ public sealed class Section51And52Tests
         for (int i = 0; i < 30; i++)
         {
             subject.Tick(5);
-            subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, Term = 1 });
+            subject.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    From = 2,
+                    Term = 1,
+                }
+            );
             Assert.Equal(RaftRole.Follower, subject.Node.Role);
         }
     }

@@ -137,7 +137,17 @@ public sealed class Section53Tests
         Assert.Equal(3UL, subject.Node.LastIndex);
 
         // A commit index after the end of the log contradicts an earlier response of this member.
-        Assert.Throws<RaftStateException>(() => subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, Term = 2, Commit = 4 }));
+        Assert.Throws<RaftStateException>(() =>
+            subject.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    From = 2,
+                    Term = 2,
+                    Commit = 4,
+                }
+            )
+        );
     }
 
     [Theory]
@@ -154,7 +164,14 @@ public sealed class Section53Tests
         var follower = new TestMember([1, 2, 3], has, id: 2);
         leader.Acknowledge(3, 11);
         leader.Node.ReportUnreachable(2);
-        RaftMessage[] probes = leader.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 8 });
+        RaftMessage[] probes = leader.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 2,
+                Term = 8,
+            }
+        );
         var toFollower = new Queue<RaftMessage>(probes.Where(static m => m.To == 2));
         int rounds = 0;
         while (toFollower.TryDequeue(out RaftMessage message))
@@ -195,7 +212,14 @@ public sealed class Section53Tests
         for (int i = 0; i < 50; i++)
         {
             subject.Tick();
-            RaftMessage[] sent = subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 3, Term = 1 });
+            RaftMessage[] sent = subject.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeatResp,
+                    From = 3,
+                    Term = 1,
+                }
+            );
             Assert.Contains(sent, static m => m.Type == MessageType.MsgApp && m.To == 3);
         }
     }

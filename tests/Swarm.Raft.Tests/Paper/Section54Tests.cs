@@ -62,7 +62,16 @@ public sealed class Section54Tests
         TestMember subject = new TestMember([1, 2, 3]).LeadWith(2, 3);
         subject.Node.Propose("x"u8.ToArray());
         Ready writing = subject.Node.TakeReady();
-        subject.Node.Step(new RaftMessage { Type = MessageType.MsgAppResp, From = 2, To = 1, Term = 1, Index = 2 });
+        subject.Node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgAppResp,
+                From = 2,
+                To = 1,
+                Term = 1,
+                Index = 2,
+            }
+        );
         Assert.Equal(1UL, subject.Node.Committed);
 
         subject.Node.Advance(writing);
@@ -129,7 +138,17 @@ public sealed class Section54Tests
 
         subject.Node.Compact(new SnapshotMetadata(6, 1, subject.Node.Configuration), 7);
         RaftMessage[] sent = subject.Step(
-            new RaftMessage { Type = MessageType.MsgAppResp, From = 3, Term = 1, Index = 2, Reject = true, RejectHint = 1, LogTerm = 1 });
+            new RaftMessage
+            {
+                Type = MessageType.MsgAppResp,
+                From = 3,
+                Term = 1,
+                Index = 2,
+                Reject = true,
+                RejectHint = 1,
+                LogTerm = 1,
+            }
+        );
 
         RaftMessage message = Assert.Single(sent);
         Assert.Equal((MessageType.MsgSnap, 3UL, 6UL), (message.Type, message.To, message.Snapshot!.Index));
@@ -143,12 +162,43 @@ public sealed class Section54Tests
         RaftMessage[] asked = subject.Do(static node => node.ReadIndex("r"u8.ToArray()));
         Assert.Equal(4, asked.Length);
 
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 1, Context = asked[0].Context });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 2,
+                Term = 1,
+                Context = asked[0].Context,
+            }
+        );
         Assert.Empty(subject.Reads);
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 1, Context = asked[0].Context });
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 3, Term = 1 });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 2,
+                Term = 1,
+                Context = asked[0].Context,
+            }
+        );
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 3,
+                Term = 1,
+            }
+        );
         Assert.Empty(subject.Reads);
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 3, Term = 1, Context = asked[0].Context });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 3,
+                Term = 1,
+                Context = asked[0].Context,
+            }
+        );
 
         Assert.Equal(1UL, Assert.Single(subject.Reads).Index);
     }
@@ -161,17 +211,26 @@ public sealed class Section54Tests
 
         RaftMessage[] sent = subject.Acknowledge(2, 3);
         RaftMessage round = sent.First(static m => m.Type == MessageType.MsgHeartbeat);
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 2, Context = round.Context });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 2,
+                Term = 2,
+                Context = round.Context,
+            }
+        );
 
         Assert.Equal(3UL, Assert.Single(subject.Reads).Index);
     }
 
-    private static RaftMessage Snapshot(ulong index, ulong term, ulong messageTerm) => new()
-    {
-        Type = MessageType.MsgSnap,
-        From = 2,
-        To = 1,
-        Term = messageTerm,
-        Snapshot = new SnapshotMetadata(index, term, new ConfState([1, 2, 3])),
-    };
+    private static RaftMessage Snapshot(ulong index, ulong term, ulong messageTerm) =>
+        new()
+        {
+            Type = MessageType.MsgSnap,
+            From = 2,
+            To = 1,
+            Term = messageTerm,
+            Snapshot = new SnapshotMetadata(index, term, new ConfState([1, 2, 3])),
+        };
 }

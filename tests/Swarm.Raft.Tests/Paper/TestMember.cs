@@ -7,18 +7,33 @@ namespace Swarm.Raft.Tests.Paper;
 internal sealed class TestMember
 {
     internal TestMember(
-        ulong[] voters, ulong[]? logTerms = null, HardState hard = default, Action<RaftOptions>? set = null, ulong[]? learners = null, ulong id = 1)
+        ulong[] voters,
+        ulong[]? logTerms = null,
+        HardState hard = default,
+        Action<RaftOptions>? set = null,
+        ulong[]? learners = null,
+        ulong id = 1
+    )
     {
-        var options = new RaftOptions { Id = id, PreVote = false, CheckQuorum = false, Seed = 5 };
+        var options = new RaftOptions
+        {
+            Id = id,
+            PreVote = false,
+            CheckQuorum = false,
+            Seed = 5,
+        };
         set?.Invoke(options);
         LogEntry[] log = Log(logTerms ?? []);
         ulong term = Math.Max(hard.Term, log.Length > 0 ? log[^1].Term : 0);
-        Node = new RawNode(options, new RaftInitialState
-        {
-            HardState = hard with { Term = term },
-            Snapshot = new SnapshotMetadata(0, 0, new ConfState(voters, learners)),
-            Entries = log,
-        });
+        Node = new RawNode(
+            options,
+            new RaftInitialState
+            {
+                HardState = hard with { Term = term },
+                Snapshot = new SnapshotMetadata(0, 0, new ConfState(voters, learners)),
+                Entries = log,
+            }
+        );
         Work();
     }
 
@@ -92,32 +107,54 @@ internal sealed class TestMember
         return TakeSent();
     }
 
-    internal RaftMessage[] Append(ulong term, ulong from, ulong previous, ulong previousTerm, ulong commit, params LogEntry[] entries) => Step(new RaftMessage
-    {
-        Type = MessageType.MsgApp,
-        From = from,
-        Term = term,
-        Index = previous,
-        LogTerm = previousTerm,
-        Commit = commit,
-        Entries = entries,
-    });
+    internal RaftMessage[] Append(ulong term, ulong from, ulong previous, ulong previousTerm, ulong commit, params LogEntry[] entries) =>
+        Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgApp,
+                From = from,
+                Term = term,
+                Index = previous,
+                LogTerm = previousTerm,
+                Commit = commit,
+                Entries = entries,
+            }
+        );
 
-    internal RaftMessage[] AskVote(ulong from, ulong term, ulong lastTerm, ulong last, bool pre = false, string why = "") => Step(new RaftMessage
-    {
-        Type = pre ? MessageType.MsgPreVote : MessageType.MsgVote,
-        From = from,
-        Term = term,
-        LogTerm = lastTerm,
-        Index = last,
-        Context = Encoding.UTF8.GetBytes(why),
-    });
+    internal RaftMessage[] AskVote(ulong from, ulong term, ulong lastTerm, ulong last, bool pre = false, string why = "") =>
+        Step(
+            new RaftMessage
+            {
+                Type = pre ? MessageType.MsgPreVote : MessageType.MsgVote,
+                From = from,
+                Term = term,
+                LogTerm = lastTerm,
+                Index = last,
+                Context = Encoding.UTF8.GetBytes(why),
+            }
+        );
 
     internal RaftMessage[] Vote(ulong from, bool yes = true) =>
-        Step(new RaftMessage { Type = MessageType.MsgVoteResp, From = from, Term = Node.Term, Reject = !yes });
+        Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgVoteResp,
+                From = from,
+                Term = Node.Term,
+                Reject = !yes,
+            }
+        );
 
     internal RaftMessage[] Acknowledge(ulong from, ulong index) =>
-        Step(new RaftMessage { Type = MessageType.MsgAppResp, From = from, Term = Node.Term, Index = index });
+        Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgAppResp,
+                From = from,
+                Term = Node.Term,
+                Index = index,
+            }
+        );
 
     /// <summary>Makes this member the leader, with the votes of all other members.</summary>
     internal TestMember Lead(params ulong[] voters)

@@ -22,9 +22,23 @@ public sealed class ThesisTests
     public void T310_TimeoutNow_StartsAnElectionThatNoLeaseHolds()
     {
         var subject = new TestMember([1, 2, 3], [1], set: static o => (o.PreVote, o.CheckQuorum) = (true, true));
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, Term = 1 });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                Term = 1,
+            }
+        );
 
-        RaftMessage[] sent = subject.Step(new RaftMessage { Type = MessageType.MsgTimeoutNow, From = 2, Term = 1 });
+        RaftMessage[] sent = subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgTimeoutNow,
+                From = 2,
+                Term = 1,
+            }
+        );
 
         Assert.All(sent, static m => Assert.Equal((MessageType.MsgVote, 2UL), (m.Type, m.Term)));
         Assert.All(sent, static m => Assert.Equal("CampaignTransfer"u8.ToArray(), m.Context.ToArray()));
@@ -47,7 +61,16 @@ public sealed class ThesisTests
     {
         var subject = new TestMember([1, 2, 3], [1, 1, 1]);
         var snapshot = new SnapshotMetadata(5, 1, new ConfState([2, 3]));
-        subject.Node.Step(new RaftMessage { Type = MessageType.MsgSnap, From = 2, To = 1, Term = 1, Snapshot = snapshot });
+        subject.Node.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgSnap,
+                From = 2,
+                To = 1,
+                Term = 1,
+                Snapshot = snapshot,
+            }
+        );
 
         Assert.True(subject.Node.HasUnappliedConfChange);
         subject.Work();
@@ -84,7 +107,14 @@ public sealed class ThesisTests
     public void T423_VoterInTouchWithItsLeader_TakesNeitherTermNorVoteFromACandidate()
     {
         var subject = new TestMember([1, 2, 3], [1], set: static o => o.CheckQuorum = true);
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeat, From = 2, Term = 1 });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = 2,
+                Term = 1,
+            }
+        );
         subject.Tick(9);
 
         Assert.Empty(subject.AskVote(3, 7, 1, 5));
@@ -96,9 +126,19 @@ public sealed class ThesisTests
     public void T43_Joint_NeedsBothMajorities()
     {
         TestMember subject = new TestMember([1, 2, 3]).LeadWith(2, 3);
-        subject.Do(static node => node.ProposeConfChange(new ConfChangeV2(
-            [new(ConfChangeType.AddNode, 4), new(ConfChangeType.AddNode, 5), new(ConfChangeType.RemoveNode, 2), new(ConfChangeType.RemoveNode, 3)],
-            ConfChangeTransition.JointExplicit)));
+        subject.Do(static node =>
+            node.ProposeConfChange(
+                new ConfChangeV2(
+                    [
+                        new(ConfChangeType.AddNode, 4),
+                        new(ConfChangeType.AddNode, 5),
+                        new(ConfChangeType.RemoveNode, 2),
+                        new(ConfChangeType.RemoveNode, 3),
+                    ],
+                    ConfChangeTransition.JointExplicit
+                )
+            )
+        );
         subject.Acknowledge(2, 2);
         Assert.Equal(new ConfState([1, 4, 5], votersOutgoing: [1, 2, 3]), subject.Node.Configuration);
         subject.Do(static node => node.Propose("x"u8.ToArray()));
@@ -117,13 +157,34 @@ public sealed class ThesisTests
         subject.Tick(10);
         for (int i = 0; i < 5; i++)
         {
-            subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 1 });
-            subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 3, Term = 1 });
+            subject.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeatResp,
+                    From = 2,
+                    Term = 1,
+                }
+            );
+            subject.Step(
+                new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeatResp,
+                    From = 3,
+                    Term = 1,
+                }
+            );
             subject.Tick(10);
             Assert.Equal(RaftRole.Leader, subject.Node.Role);
         }
 
-        subject.Step(new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, Term = 1 });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeatResp,
+                From = 2,
+                Term = 1,
+            }
+        );
         subject.Tick(10);
         Assert.Equal((RaftRole.Follower, 0UL, 1UL), (subject.Node.Role, subject.Node.Leader, subject.Node.Term));
     }
@@ -137,7 +198,14 @@ public sealed class ThesisTests
         Assert.All(asked, static m => Assert.Equal((MessageType.MsgPreVote, 2UL), (m.Type, m.Term)));
         Assert.Equal((RaftRole.PreCandidate, 1UL, 0UL), (subject.Node.Role, subject.Node.Term, subject.Node.Status.HardState.Vote));
 
-        RaftMessage[] votes = subject.Step(new RaftMessage { Type = MessageType.MsgPreVoteResp, From = 2, Term = 2 });
+        RaftMessage[] votes = subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgPreVoteResp,
+                From = 2,
+                Term = 2,
+            }
+        );
         Assert.All(votes, static m => Assert.Equal((MessageType.MsgVote, 2UL), (m.Type, m.Term)));
         Assert.Equal((RaftRole.Candidate, 2UL), (subject.Node.Role, subject.Node.Term));
     }
@@ -147,8 +215,22 @@ public sealed class ThesisTests
     {
         var subject = new TestMember([1, 2, 3], set: static o => o.PreVote = true);
         subject.Do(static node => node.Campaign());
-        subject.Step(new RaftMessage { Type = MessageType.MsgPreVoteResp, From = 2, Term = 1 });
-        subject.Step(new RaftMessage { Type = MessageType.MsgPreVoteResp, From = 3, Term = 1 });
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgPreVoteResp,
+                From = 2,
+                Term = 1,
+            }
+        );
+        subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgPreVoteResp,
+                From = 3,
+                Term = 1,
+            }
+        );
         Assert.Equal(RaftRole.Candidate, subject.Node.Role);
     }
 
@@ -160,7 +242,16 @@ public sealed class ThesisTests
         subject.Do(static node => node.Campaign());
         Assert.Equal(RaftRole.PreCandidate, subject.Node.Role);
 
-        RaftMessage[] sent = subject.Step(new RaftMessage { Type = MessageType.MsgPreVoteResp, From = 2, Term = 2, Commit = 1, LogTerm = 1 });
+        RaftMessage[] sent = subject.Step(
+            new RaftMessage
+            {
+                Type = MessageType.MsgPreVoteResp,
+                From = 2,
+                Term = 2,
+                Commit = 1,
+                LogTerm = 1,
+            }
+        );
 
         Assert.Equal(new ConfState([1, 2]), subject.Node.Configuration);
         RaftMessage vote = Assert.Single(sent);

@@ -9,66 +9,83 @@ namespace Swarm.Raft.Tests.Properties;
 public sealed class MembershipProperties
 {
     private static readonly Gen<ConfChangeV2> s_changes = Gen.Select(
-        Gen.Int[0, 9], Gen.Select(Gen.Int[0, 3], Gen.ULong[0, 6]).Array[0, 4],
-        static (kind, singles) => kind == 0 ? ConfChangeV2.Leave
+        Gen.Int[0, 9],
+        Gen.Select(Gen.Int[0, 3], Gen.ULong[0, 6]).Array[0, 4],
+        static (kind, singles) =>
+            kind == 0 ? ConfChangeV2.Leave
             : kind <= 4 && singles.Length > 0 ? new ConfChange((ConfChangeType)singles[0].Item1, singles[0].Item2).AsV2()
             : new ConfChangeV2(
                 singles.Select(static s => new ConfChangeSingle((ConfChangeType)s.Item1, s.Item2)),
-                kind <= 6 ? ConfChangeTransition.Auto : kind <= 8 ? ConfChangeTransition.JointImplicit : ConfChangeTransition.JointExplicit));
+                kind <= 6 ? ConfChangeTransition.Auto
+                    : kind <= 8 ? ConfChangeTransition.JointImplicit
+                    : ConfChangeTransition.JointExplicit
+            )
+    );
 
     [Fact]
-    public void Changes_DoWhatTheModelDoes_AndKeepWhatMustHold() => s_changes.Array[1, 30].Sample(
-        static changes =>
-        {
-            var configuration = new ConfState([1, 2, 3]);
-            var model = new Model();
-            foreach (ConfChangeV2 change in changes)
-            {
-                ConfState before = configuration;
-                bool done = MembershipChange.TryApply(before, ConfChangeV2.Decode(change.Encode()), out configuration);
-                Assert.Equal(model.Apply(change), done);
-                Assert.Equal(model.State(), configuration);
-                Holds(before, configuration, done);
-            }
-        },
-        iter: 5_000);
-
-    [Fact]
-    public void Changes_SurviveTheWire() => Gen.Select(s_changes, Gen.Byte.Array[0, 20], Gen.ULong).Sample(
-        static (change, context, id) =>
-        {
-            var with = new ConfChangeV2(change.Changes, change.Transition, context);
-            ConfChangeV2 back = ConfChangeV2.Decode(with.Encode());
-            Assert.Equal(with.Changes, back.Changes);
-            Assert.Equal(with.Transition, back.Transition);
-            Assert.Equal(context, back.Context.ToArray());
-            foreach (ConfChangeSingle single in change.Changes)
-            {
-                var one = new ConfChange(single.Type, single.NodeId, context, id);
-                ConfChange oneBack = ConfChange.Decode(one.Encode());
-                Assert.Equal((one.Type, one.NodeId, one.Id), (oneBack.Type, oneBack.NodeId, oneBack.Id));
-                Assert.Equal(context, oneBack.Context.ToArray());
-            }
-        },
-        iter: 2_000);
-
-    [Fact]
-    public void Bytes_OfAnyKind_AreReadOrRejected() => Gen.Byte.Array[0, 40].Sample(
-        static bytes =>
-        {
-            foreach (Action read in new Action[] { () => ConfChange.Decode(bytes), () => ConfChangeV2.Decode(bytes) })
-            {
-                try
+    public void Changes_DoWhatTheModelDoes_AndKeepWhatMustHold() =>
+        s_changes
+            .Array[1, 30]
+            .Sample(
+                static changes =>
                 {
-                    read();
-                }
-                catch (FormatException)
+                    var configuration = new ConfState([1, 2, 3]);
+                    var model = new Model();
+                    foreach (ConfChangeV2 change in changes)
+                    {
+                        ConfState before = configuration;
+                        bool done = MembershipChange.TryApply(before, ConfChangeV2.Decode(change.Encode()), out configuration);
+                        Assert.Equal(model.Apply(change), done);
+                        Assert.Equal(model.State(), configuration);
+                        Holds(before, configuration, done);
+                    }
+                },
+                iter: 5_000
+            );
+
+    [Fact]
+    public void Changes_SurviveTheWire() =>
+        Gen.Select(s_changes, Gen.Byte.Array[0, 20], Gen.ULong)
+            .Sample(
+                static (change, context, id) =>
                 {
-                    // Invalid data is rejected.
-                }
-            }
-        },
-        iter: 20_000);
+                    var with = new ConfChangeV2(change.Changes, change.Transition, context);
+                    ConfChangeV2 back = ConfChangeV2.Decode(with.Encode());
+                    Assert.Equal(with.Changes, back.Changes);
+                    Assert.Equal(with.Transition, back.Transition);
+                    Assert.Equal(context, back.Context.ToArray());
+                    foreach (ConfChangeSingle single in change.Changes)
+                    {
+                        var one = new ConfChange(single.Type, single.NodeId, context, id);
+                        ConfChange oneBack = ConfChange.Decode(one.Encode());
+                        Assert.Equal((one.Type, one.NodeId, one.Id), (oneBack.Type, oneBack.NodeId, oneBack.Id));
+                        Assert.Equal(context, oneBack.Context.ToArray());
+                    }
+                },
+                iter: 2_000
+            );
+
+    [Fact]
+    public void Bytes_OfAnyKind_AreReadOrRejected() =>
+        Gen
+            .Byte.Array[0, 40]
+            .Sample(
+                static bytes =>
+                {
+                    foreach (Action read in new Action[] { () => ConfChange.Decode(bytes), () => ConfChangeV2.Decode(bytes) })
+                    {
+                        try
+                        {
+                            read();
+                        }
+                        catch (FormatException)
+                        {
+                            // Invalid data is rejected.
+                        }
+                    }
+                },
+                iter: 20_000
+            );
 
     private static void Holds(ConfState before, ConfState after, bool done)
     {
@@ -78,7 +95,10 @@ public sealed class MembershipProperties
             return;
         }
 
-        ulong[] voters = [.. after.Voters], outgoing = [.. after.VotersOutgoing], learners = [.. after.Learners], next = [.. after.LearnersNext];
+        ulong[] voters = [.. after.Voters],
+            outgoing = [.. after.VotersOutgoing],
+            learners = [.. after.Learners],
+            next = [.. after.LearnersNext];
         Assert.NotEmpty(voters);
         Assert.Empty(voters.Intersect(learners));
         Assert.Empty(voters.Intersect(next));
@@ -98,7 +118,12 @@ public sealed class MembershipProperties
 
     private sealed class Model
     {
-        private readonly SortedDictionary<ulong, Flags> _members = new() { [1] = Flags.Voter, [2] = Flags.Voter, [3] = Flags.Voter };
+        private readonly SortedDictionary<ulong, Flags> _members = new()
+        {
+            [1] = Flags.Voter,
+            [2] = Flags.Voter,
+            [3] = Flags.Voter,
+        };
         private bool _autoLeave;
 
         [Flags]
@@ -113,7 +138,8 @@ public sealed class MembershipProperties
 
         private bool IsJoint => _members.Values.Any(static f => f.HasFlag(Flags.Outgoing));
 
-        internal ConfState State() => new(Having(Flags.Voter), Having(Flags.Learner), Having(Flags.Outgoing), Having(Flags.LearnerNext), _autoLeave);
+        internal ConfState State() =>
+            new(Having(Flags.Voter), Having(Flags.Learner), Having(Flags.Outgoing), Having(Flags.LearnerNext), _autoLeave);
 
         internal bool Apply(ConfChangeV2 change)
         {
@@ -141,12 +167,16 @@ public sealed class MembershipProperties
             foreach (ConfChangeSingle single in change.Changes.Where(static s => s.NodeId != 0 && s.Type != ConfChangeType.UpdateNode))
             {
                 Flags stays = _members.GetValueOrDefault(single.NodeId) & Flags.Outgoing;
-                _members[single.NodeId] = stays | (single.Type switch
-                {
-                    ConfChangeType.AddNode => Flags.Voter,
-                    ConfChangeType.AddLearnerNode => stays == Flags.None ? Flags.Learner : Flags.LearnerNext,
-                    _ => Flags.None,
-                });
+                _members[single.NodeId] =
+                    stays
+                    | (
+                        single.Type switch
+                        {
+                            ConfChangeType.AddNode => Flags.Voter,
+                            ConfChangeType.AddLearnerNode => stays == Flags.None ? Flags.Learner : Flags.LearnerNext,
+                            _ => Flags.None,
+                        }
+                    );
             }
 
             ulong[] voters = [.. Having(Flags.Voter)];

@@ -31,11 +31,19 @@ internal sealed class RandomGroup
     internal RandomGroup(ulong seed)
     {
         _random = new SplitMix(seed);
-        bool checkQuorum = Chance(2), preVote = Chance(2);
+        bool checkQuorum = Chance(2),
+            preVote = Chance(2);
         _lease = checkQuorum && Chance(2);
         (long message, int window, long windowBytes) = (Pick<long>(0, 60, 1000), Pick(1, 2, 8), Pick<long>(1, 200, 100_000));
-        (long uncommitted, long apply, int pace, bool forward) = (Pick<long>(40, 1_000_000), Pick<long>(0, 1_000_000), Pick(0, 5), Chance(2));
-        RaftInitialState begin = RaftInitialState.Bootstrap([.. Enumerable.Range(1, 3).Select(static id => new ConfChange(ConfChangeType.AddNode, (ulong)id))]);
+        (long uncommitted, long apply, int pace, bool forward) = (
+            Pick<long>(40, 1_000_000),
+            Pick<long>(0, 1_000_000),
+            Pick(0, 5),
+            Chance(2)
+        );
+        RaftInitialState begin = RaftInitialState.Bootstrap([
+            .. Enumerable.Range(1, 3).Select(static id => new ConfChange(ConfChangeType.AddNode, (ulong)id)),
+        ]);
         var states = new Dictionary<ulong, LogEntry[]>();
         for (int i = 0; i < Pool; i++)
         {
@@ -88,29 +96,76 @@ internal sealed class RandomGroup
         RawNode node = member.Node;
         switch (what)
         {
-            case < 130: Tick(at); break;
-            case < 500: Receive(); break;
-            case < 515: Lose(); break;
-            case < 530: Deliver(_wire.Count > 0 ? _wire[_random.Next(_wire.Count)] : default); break;
-            case < 720: Take(at); break;
-            case < 890: Write(at); break;
-            case < 930: Leading().Propose(Encoding.UTF8.GetBytes($"p{_proposed++}")); break;
-            case < 935: node.Propose(Encoding.UTF8.GetBytes($"p{_proposed++}")); break;
-            case < 945: Change(); break;
-            case < 946: node.TransferLeadership((ulong)_random.Next(Pool) + 1); break;
-            case < 948: Leading().TransferLeadership((ulong)_random.Next(Pool) + 1); break;
-            case < 960: Read(at); break;
-            case < 966: Compact(member); break;
-            case < 968: Crash(at); break;
-            case < 970: _cuts.Add(((ulong)_random.Next(Pool) + 1, (ulong)_random.Next(Pool) + 1)); break;
-            case < 974: _cuts.Clear(); break;
-            case < 975: Isolate((ulong)at + 1); break;
-            case < 977: Leading().ReportUnreachable((ulong)_random.Next(Pool) + 1); break;
-            case < 978: node.Campaign(); break;
-            case < 979: node.StepDown(node.Term); break;
-            case < 980: node.ReportLeaderLost(node.Leader); break;
-            case < 982: member.HoldsApplying = true; break;
-            default: member.HoldsApplying = false; member.Apply(); break;
+            case < 130:
+                Tick(at);
+                break;
+            case < 500:
+                Receive();
+                break;
+            case < 515:
+                Lose();
+                break;
+            case < 530:
+                Deliver(_wire.Count > 0 ? _wire[_random.Next(_wire.Count)] : default);
+                break;
+            case < 720:
+                Take(at);
+                break;
+            case < 890:
+                Write(at);
+                break;
+            case < 930:
+                Leading().Propose(Encoding.UTF8.GetBytes($"p{_proposed++}"));
+                break;
+            case < 935:
+                node.Propose(Encoding.UTF8.GetBytes($"p{_proposed++}"));
+                break;
+            case < 945:
+                Change();
+                break;
+            case < 946:
+                node.TransferLeadership((ulong)_random.Next(Pool) + 1);
+                break;
+            case < 948:
+                Leading().TransferLeadership((ulong)_random.Next(Pool) + 1);
+                break;
+            case < 960:
+                Read(at);
+                break;
+            case < 966:
+                Compact(member);
+                break;
+            case < 968:
+                Crash(at);
+                break;
+            case < 970:
+                _cuts.Add(((ulong)_random.Next(Pool) + 1, (ulong)_random.Next(Pool) + 1));
+                break;
+            case < 974:
+                _cuts.Clear();
+                break;
+            case < 975:
+                Isolate((ulong)at + 1);
+                break;
+            case < 977:
+                Leading().ReportUnreachable((ulong)_random.Next(Pool) + 1);
+                break;
+            case < 978:
+                node.Campaign();
+                break;
+            case < 979:
+                node.StepDown(node.Term);
+                break;
+            case < 980:
+                node.ReportLeaderLost(node.Leader);
+                break;
+            case < 982:
+                member.HoldsApplying = true;
+                break;
+            default:
+                member.HoldsApplying = false;
+                member.Apply();
+                break;
         }
 
         Check(at);
@@ -190,8 +245,10 @@ internal sealed class RandomGroup
         foreach (ReadState read in ready.ReadStates)
         {
             int number = int.Parse(Encoding.UTF8.GetString(read.Context.Span), CultureInfo.InvariantCulture);
-            Assert.True(read.Index >= _reads[number], $"member {at + 1} may read at {read.Index}, but {_reads[number]} was committed " +
-                "when the read was requested");
+            Assert.True(
+                read.Index >= _reads[number],
+                $"member {at + 1} may read at {read.Index}, but {_reads[number]} was committed " + "when the read was requested"
+            );
             Counts = Counts with { Reads = Counts.Reads + 1 };
         }
     }
@@ -253,7 +310,11 @@ internal sealed class RandomGroup
         RaftStatus now = member.Node.Status;
 
         // A snapshot can only contain entries that are also on the disk and applied, because only then the configuration is known.
-        if (now.Applied > member.Node.SnapshotIndex && now.Applied == (ulong)member.Applied.Count && member.Log.Any(e => e.Index == now.Applied))
+        if (
+            now.Applied > member.Node.SnapshotIndex
+            && now.Applied == (ulong)member.Applied.Count
+            && member.Log.Any(e => e.Index == now.Applied)
+        )
         {
             ulong keep = Math.Max(now.FirstIndex, now.Applied + 1 - (ulong)_random.Next(6));
             member.Compact(now.Applied, Math.Min(keep, now.Applied + 1));
@@ -289,8 +350,10 @@ internal sealed class RandomGroup
             Dictionary<ulong, ulong> log = member.Log.ToDictionary(static e => e.Index, static e => e.Term);
             foreach (LogEntry entry in _applied.Values.Where(e => e.Index > member.Snapshot.Index))
             {
-                Assert.True(log.GetValueOrDefault(entry.Index) == entry.Term,
-                    $"member {at + 1} leads term {node.Term}, but does not have the entry {TranscriptFormat.Of(entry)}");
+                Assert.True(
+                    log.GetValueOrDefault(entry.Index) == entry.Term,
+                    $"member {at + 1} leads term {node.Term}, but does not have the entry {TranscriptFormat.Of(entry)}"
+                );
             }
         }
 
@@ -299,8 +362,10 @@ internal sealed class RandomGroup
         {
             LogEntry entry = member.Applied[i];
             Assert.Equal((ulong)i + 1, entry.Index);
-            Assert.True(_applied.TryAdd(entry.Index, entry) || Same(_applied[entry.Index], entry),
-                $"member {at + 1} applied a different entry {TranscriptFormat.Of(entry)}");
+            Assert.True(
+                _applied.TryAdd(entry.Index, entry) || Same(_applied[entry.Index], entry),
+                $"member {at + 1} applied a different entry {TranscriptFormat.Of(entry)}"
+            );
             _lastApplied = Math.Max(_lastApplied, entry.Index);
         }
 
@@ -312,12 +377,16 @@ internal sealed class RandomGroup
         if (previous is { } term && !_entries.TryAdd((entry.Index, entry.Term), (entry, term)))
         {
             (LogEntry known, ulong knownTerm) = _entries[(entry.Index, entry.Term)];
-            Assert.True(knownTerm == term && Same(known, entry), $"there are two entries {TranscriptFormat.Of(entry)}, or the entries before it " +
-                $"have different terms: {knownTerm} and {term}");
+            Assert.True(
+                knownTerm == term && Same(known, entry),
+                $"there are two entries {TranscriptFormat.Of(entry)}, or the entries before it "
+                    + $"have different terms: {knownTerm} and {term}"
+            );
         }
     }
 
-    private static ulong? Previous(Member member, ulong index) => index == 1 ? 0
+    private static ulong? Previous(Member member, ulong index) =>
+        index == 1 ? 0
         : member.Snapshot.Index == index - 1 ? member.Snapshot.Term
         : member.Log.Where(e => e.Index == index - 1).Select(static e => (ulong?)e.Term).FirstOrDefault();
 
@@ -352,7 +421,10 @@ internal sealed class RandomGroup
                 continue;
             }
 
-            if (goal != 0 && leader.Configuration.Voters.Concat(leader.Configuration.Learners).All(id => _members[id - 1].Applied.Count >= (int)goal))
+            if (
+                goal != 0
+                && leader.Configuration.Voters.Concat(leader.Configuration.Learners).All(id => _members[id - 1].Applied.Count >= (int)goal)
+            )
             {
                 Counts = Counts with { Applied = _lastApplied };
                 return;

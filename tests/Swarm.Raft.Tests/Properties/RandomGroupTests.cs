@@ -14,7 +14,8 @@ public sealed class RandomGroupTests
     public void RandomHistories_BreakNoLaw()
     {
         string[] range = (Environment.GetEnvironmentVariable("SWARM_CORE_SEEDS") ?? $"1-{TestSeeds.Of(200)}").Split('-');
-        ulong from = ulong.Parse(range[0], CultureInfo.InvariantCulture), to = ulong.Parse(range[^1], CultureInfo.InvariantCulture);
+        ulong from = ulong.Parse(range[0], CultureInfo.InvariantCulture),
+            to = ulong.Parse(range[^1], CultureInfo.InvariantCulture);
         var failures = new List<string>();
         var counts = new List<(int Terms, ulong Applied, int Reads, int Changes, int Snapshots, int Crashes)>();
         for (ulong seed = from; seed <= to; seed++)
@@ -34,15 +35,20 @@ public sealed class RandomGroupTests
         Assert.True(failures.Count == 0, string.Join('\n', failures.Take(20).Prepend($"{failures.Count} of {to - from + 1}")));
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"{counts.Count} histories; on average {counts.Average(static c => c.Terms):F1} leaders, "
-            + $"{counts.Average(static c => (double)c.Applied):F0} entries, "
-            + $"{counts.Average(static c => c.Reads):F1} reads, {counts.Average(static c => c.Changes):F1} changes of members, "
-            + $"{counts.Average(static c => c.Snapshots):F1} snapshots, {counts.Average(static c => c.Crashes):F0} crashes");
+                + $"{counts.Average(static c => (double)c.Applied):F0} entries, "
+                + $"{counts.Average(static c => c.Reads):F1} reads, {counts.Average(static c => c.Changes):F1} changes of members, "
+                + $"{counts.Average(static c => c.Snapshots):F1} snapshots, {counts.Average(static c => c.Crashes):F0} crashes"
+        );
 
         // A history without events proves nothing.
         if (to - from >= 50)
         {
             Assert.True(counts.Average(static c => c.Terms) >= 5 && counts.Average(static c => (double)c.Applied) >= 30);
-            Assert.True(counts.Average(static c => c.Reads) >= 3 && counts.Average(static c => c.Changes) >= 2 && counts.Average(static c => c.Snapshots) >= 1);
+            Assert.True(
+                counts.Average(static c => c.Reads) >= 3
+                    && counts.Average(static c => c.Changes) >= 2
+                    && counts.Average(static c => c.Snapshots) >= 1
+            );
         }
     }
 }

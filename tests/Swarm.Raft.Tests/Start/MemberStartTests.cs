@@ -4,7 +4,12 @@ namespace Swarm.Raft.Tests.Start;
 /// <summary>Tests how members with empty directories start. Each test decides which member asks which other member, and when.</summary>
 public sealed class MemberStartTests
 {
-    private readonly SortedDictionary<ulong, string> _configured = new() { [1] = "a:1", [2] = "b:1", [3] = "c:1" };
+    private readonly SortedDictionary<ulong, string> _configured = new()
+    {
+        [1] = "a:1",
+        [2] = "b:1",
+        [3] = "c:1",
+    };
     private readonly Dictionary<ulong, MemberStart> _members = [];
     private ulong _random = 1;
 
@@ -193,7 +198,12 @@ public sealed class MemberStartTests
         AskAll();
         AskAll();
         AskAll();
-        var reports = new Dictionary<string, MemberReport> { ["a:1"] = Report(1, 0), ["b:2"] = Report(2, 0), ["c:2"] = Report(3, 0) };
+        var reports = new Dictionary<string, MemberReport>
+        {
+            ["a:1"] = Report(1, 0),
+            ["b:2"] = Report(2, 0),
+            ["c:2"] = Report(3, 0),
+        };
         Empty(2);
         Empty(3);
         (reports["b:1"], reports["c:1"]) = (Report(2, 0), Report(3, 0));
@@ -207,29 +217,45 @@ public sealed class MemberStartTests
         // Member 5 replaces member 1. Member 2 was lost before the others knew that.
         var members = new ConfState([2, 3, 4, 5], votersOutgoing: [1, 2, 3, 4]);
         ReportedMember[] reported = [.. members.AllIds().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
-        MemberReport Create(ulong address, ulong id) => MemberReport.Decode(
-            new MemberReport(address, new DirectoryRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
+        MemberReport Create(ulong address, ulong id) =>
+            MemberReport.Decode(
+                new MemberReport(address, new DirectoryRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode()
+            );
 
-        Assert.Equal([1UL, 2UL], MemberReport.FindLostMajority(new Dictionary<string, MemberReport>
-        {
-            ["1"] = Create(1, 5), ["2"] = Create(2, 0), ["3"] = Create(3, 3), ["4"] = Create(4, 4),
-        }));
+        Assert.Equal(
+            [1UL, 2UL],
+            MemberReport.FindLostMajority(
+                new Dictionary<string, MemberReport>
+                {
+                    ["1"] = Create(1, 5),
+                    ["2"] = Create(2, 0),
+                    ["3"] = Create(3, 3),
+                    ["4"] = Create(4, 4),
+                }
+            )
+        );
     }
 
     [Fact]
     public void MemberThatContinuesAlone_IsTheVoterWithTheLongestLog()
     {
-        static MemberReport Create(ulong id, ulong applied, ulong term, ulong index, bool isVoter = true) => MemberReport.Decode(
-            new MemberReport(id, new DirectoryRecord(id) { Id = id })
-            {
-                Applied = applied,
-                Last = (term, index),
-                Members = [new ReportedMember(id, isVoter, "a:1")],
-            }.Encode());
+        static MemberReport Create(ulong id, ulong applied, ulong term, ulong index, bool isVoter = true) =>
+            MemberReport.Decode(
+                new MemberReport(id, new DirectoryRecord(id) { Id = id })
+                {
+                    Applied = applied,
+                    Last = (term, index),
+                    Members = [new ReportedMember(id, isVoter, "a:1")],
+                }.Encode()
+            );
 
         // Member 2 has an acknowledged entry, but does not know yet that it is committed. Member 4 cannot vote.
-        MemberReport latest = MemberReport.FindLatest(
-            [Create(1, 8, 2, 9), Create(2, 7, 3, 8), Create(3, 7, 3, 7), Create(4, 8, 3, 9, isVoter: false)]);
+        MemberReport latest = MemberReport.FindLatest([
+            Create(1, 8, 2, 9),
+            Create(2, 7, 3, 8),
+            Create(3, 7, 3, 7),
+            Create(4, 8, 3, 9, isVoter: false),
+        ]);
 
         Assert.Equal(2UL, latest.ConfiguredId);
     }
@@ -237,13 +263,28 @@ public sealed class MemberStartTests
     [Fact]
     public void MemberThatStillRuns_IsNotReplaced()
     {
-        static ConfChangeV2? Replace(bool isRunning) => MembershipRules.Replace(
-            new RaftStatus
-            {
-                Id = 1, HardState = new HardState(1, 1, 5), SoftState = new SoftState(1, RaftRole.Leader), Configuration = new ConfState([1, 2, 3]),
-                Members = [new MemberStatus { Id = 2, Match = 5, RecentActive = isRunning }],
-            },
-            99, [2], default);
+        static ConfChangeV2? Replace(bool isRunning) =>
+            MembershipRules.Replace(
+                new RaftStatus
+                {
+                    Id = 1,
+                    HardState = new HardState(1, 1, 5),
+                    SoftState = new SoftState(1, RaftRole.Leader),
+                    Configuration = new ConfState([1, 2, 3]),
+                    Members =
+                    [
+                        new MemberStatus
+                        {
+                            Id = 2,
+                            Match = 5,
+                            RecentActive = isRunning,
+                        },
+                    ],
+                },
+                99,
+                [2],
+                default
+            );
 
         Assert.Null(Replace(isRunning: true));
         Assert.Equal([new ConfChangeSingle(ConfChangeType.AddLearnerNode, 99)], Replace(isRunning: false)!.Changes);
@@ -268,10 +309,11 @@ public sealed class MemberStartTests
     private void Ask(ulong by, ulong of, ulong leader = 0) =>
         _members[by].Receive(_configured[of], MemberReport.Decode(Report(of, leader).Encode()), _members[by].Version);
 
-    private MemberReport Report(ulong id, ulong leader) => new(id, _members[id].Record)
-    {
-        Leader = leader,
-        Applied = 7,
-        Members = _members[id].IsDecided ? [.. _configured.Select(static m => new ReportedMember(m.Key, true, m.Value))] : [],
-    };
+    private MemberReport Report(ulong id, ulong leader) =>
+        new(id, _members[id].Record)
+        {
+            Leader = leader,
+            Applied = 7,
+            Members = _members[id].IsDecided ? [.. _configured.Select(static m => new ReportedMember(m.Key, true, m.Value))] : [],
+        };
 }

@@ -51,7 +51,8 @@ public sealed class AesGcmLogCipherTests : DiskTestBase
         cipher.Use(1);
         string[][] seen = new string[4][];
         Parallel.For(0, seen.Length, thread =>
-            seen[thread] = [.. Enumerable.Range(0, 5000).Select(_ => Convert.ToHexString(Encrypt(cipher, "x", "place").AsSpan(1, 24)))]);
+            seen[thread] = [.. Enumerable.Range(0, 5000).Select(_ => Convert.ToHexString(Encrypt(cipher, "x", "place").AsSpan(1, 24)))]
+        );
 
         string[] all = [.. seen.SelectMany(s => s)];
         Assert.Equal(20_000, all.Distinct().Count());

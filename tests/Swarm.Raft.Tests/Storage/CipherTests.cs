@@ -89,9 +89,7 @@ public sealed class CipherTests : DiskTestBase
             disk.Write(Entries(1, 301, 10), null);
             Assert.Equal(301u, disk.UseSnapshot(WriteSnapshot(disk, 305, 1)));
             Assert.False(disk.IsSnapshotDue(305));
-            while (disk.Maintain())
-            {
-            }
+            while (disk.Maintain()) { }
 
             Assert.Equal([2u], disk.KeysInUse());
         }
@@ -120,9 +118,7 @@ public sealed class CipherTests : DiskTestBase
         Assert.True(disk.IsSnapshotDue(10));
         Assert.Equal([1u, 2u], disk.KeysInUse());
         disk.UseSnapshot(WriteSnapshot(disk, 10, 1));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal([2u], disk.KeysInUse());
         Assert.False(disk.IsSnapshotDue(10));
@@ -138,9 +134,7 @@ public sealed class CipherTests : DiskTestBase
         cipher.Add(2);
 
         disk.Rotate();
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal([2u], disk.KeysInUse());
         Assert.False(disk.IsSnapshotDue(0));
@@ -182,9 +176,7 @@ public sealed class CipherTests : DiskTestBase
         Assert.Equal([1u, 2u], again.KeysInUse());
         again.Rotate();
         again.UseSnapshot(WriteSnapshot(again, 10, 1));
-        while (again.Maintain())
-        {
-        }
+        while (again.Maintain()) { }
 
         Assert.Equal([2u], again.KeysInUse());
     }
@@ -202,9 +194,7 @@ public sealed class CipherTests : DiskTestBase
             cipher.Add(2);
             disk.Rotate();
             disk.UseSnapshot(WriteSnapshot(disk, 10, 1));
-            while (disk.Maintain())
-            {
-            }
+            while (disk.Maintain()) { }
 
             Assert.Equal([2u], disk.KeysInUse());
             Disk.CutPower();
@@ -224,9 +214,7 @@ public sealed class CipherTests : DiskTestBase
         cipher.Add(2);
         disk.Rotate();
         disk.UseSnapshot(WriteSnapshot(disk, 10, 1));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal([1u, 2u], disk.KeysInUse());
         arriving.Dispose();

@@ -11,13 +11,19 @@ namespace Swarm.Raft.Tests.Storage;
 public sealed class CrashTests
 {
     // Set SWARM_RAFT_HISTORIES=100000 to run more histories.
-    private static readonly int Histories =
-        int.Parse(Environment.GetEnvironmentVariable("SWARM_RAFT_HISTORIES") ?? $"{TestSeeds.Of(2500)}", null);
+    private static readonly int Histories = int.Parse(
+        Environment.GetEnvironmentVariable("SWARM_RAFT_HISTORIES") ?? $"{TestSeeds.Of(2500)}",
+        null
+    );
 
     [Fact]
     public void Histories_WithCrashesAndFaults_LoseNothingThatWasDurable()
     {
-        long crashes = 0, starts = 0, cuts = 0, faults = 0, rolled = 0;
+        long crashes = 0,
+            starts = 0,
+            cuts = 0,
+            faults = 0,
+            rolled = 0;
         Gen.ULong.Sample(
             seed =>
             {
@@ -29,11 +35,14 @@ public sealed class CrashTests
                 Interlocked.Add(ref faults, history.Faults);
                 Interlocked.Add(ref rolled, history.Rolled);
             },
-            iter: Histories, threads: 2);
+            iter: Histories,
+            threads: 2
+        );
 
         // Without enough events, the histories prove nothing.
         Assert.True(
             crashes > Histories && starts > 2 * Histories && cuts > Histories / 10 && faults > Histories && rolled > Histories / 2,
-            $"{crashes} crashes, {starts} starts, {cuts} incomplete ends, {faults} faults, {rolled} new segments");
+            $"{crashes} crashes, {starts} starts, {cuts} incomplete ends, {faults} faults, {rolled} new segments"
+        );
     }
 }

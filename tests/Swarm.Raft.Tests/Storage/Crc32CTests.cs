@@ -27,7 +27,10 @@ public sealed class Crc32CTests
             }
 
             Assert.Equal(expected, Crc32C.Append(Crc32C.Start, data.AsSpan(0, length)));
-            Assert.Equal(expected, Crc32C.Append(Crc32C.Append(Crc32C.Start, data.AsSpan(0, length / 3)), data.AsSpan(length / 3, length - (length / 3))));
+            Assert.Equal(
+                expected,
+                Crc32C.Append(Crc32C.Append(Crc32C.Start, data.AsSpan(0, length / 3)), data.AsSpan(length / 3, length - (length / 3)))
+            );
         }
     }
 }

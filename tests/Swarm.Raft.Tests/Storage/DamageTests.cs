@@ -47,8 +47,7 @@ public sealed class DamageTests : DiskTestBase
         return [.. states];
     }
 
-    private static string Summary(RaftRecovery found) =>
-        $"{found.State.HardState} {found.State.Snapshot} {Text(found.State.Entries)}";
+    private static string Summary(RaftRecovery found) => $"{found.State.HardState} {found.State.Snapshot} {Text(found.State.Entries)}";
 
     [Theory]
     [InlineData(true, false)]
@@ -59,7 +58,9 @@ public sealed class DamageTests : DiskTestBase
         AesTestCipher? cipher = isSealed ? new AesTestCipher(1) : null;
         string[] states = [.. SmallLog(closed, cipher).Select(Summary)];
         Assert.Equal(["0000000000000001.log", "0000000000000002.log"], Files(".log"));
-        int cuts = 0, rejected = 0, harmless = 0;
+        int cuts = 0,
+            rejected = 0,
+            harmless = 0;
         foreach (string file in (string[])[First, Second])
         {
             byte[] bytes = Disk.ReadAll(file);
@@ -93,12 +94,15 @@ public sealed class DamageTests : DiskTestBase
                 bool isOnlyEndCut = closed && found.TruncatedFile == file;
                 Assert.True(
                     summary == states[^1] ? place >= records || isOnlyEndCut || file == First : isLastBatchCut,
-                    $"byte {place} of {file} ({records} in use): {summary}");
+                    $"byte {place} of {file} ({records} in use): {summary}"
+                );
             }
         }
 
-        Assert.True(rejected > 700 && harmless > 100 && (closed ? cuts == 0 : cuts > 50),
-            $"{rejected} rejected, {harmless} harmless, {cuts} truncated");
+        Assert.True(
+            rejected > 700 && harmless > 100 && (closed ? cuts == 0 : cuts > 50),
+            $"{rejected} rejected, {harmless} harmless, {cuts} truncated"
+        );
     }
 
     [Fact]
@@ -247,7 +251,11 @@ public sealed class DamageTests : DiskTestBase
             Assert.InRange(found.TruncatedOffset, end, end + 7);
             Assert.InRange(found.TruncatedBytes, 4000, 4200);
             string loss = Assert.Single(found.Losses);
-            Assert.StartsWith($"{First}: the last {found.TruncatedBytes} bytes with 2 entries are incomplete", loss, StringComparison.Ordinal);
+            Assert.StartsWith(
+                $"{First}: the last {found.TruncatedBytes} bytes with 2 entries are incomplete",
+                loss,
+                StringComparison.Ordinal
+            );
             Assert.Equal(3, found.State.Entries.Length);
             Assert.Equal(-1, Disk.ReadAll(First).AsSpan((int)found.TruncatedOffset).IndexOfAnyExcept((byte)0));
 

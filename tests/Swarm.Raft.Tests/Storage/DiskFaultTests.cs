@@ -31,9 +31,7 @@ public sealed class DiskFaultTests : DiskTestBase
                     Durable = Written;
                 }
 
-                while (Disk.Maintain())
-                {
-                }
+                while (Disk.Maintain()) { }
 
                 SnapshotMetadata metadata = WriteSnapshot(Disk, Written - 5, 1, 70_000);
                 Snapshot = metadata.Index;
@@ -94,7 +92,10 @@ public sealed class DiskFaultTests : DiskTestBase
 
             RaftRecovery found = Recover();
             ulong last = found.State.Entries.Length > 0 ? found.State.Entries.Span[^1].Index : 0;
-            Assert.True(last >= life.Durable && last <= life.Written, $"call {call}: {last} entries, {life.Durable} durable, {life.Written} written");
+            Assert.True(
+                last >= life.Durable && last <= life.Written,
+                $"call {call}: {last} entries, {life.Durable} durable, {life.Written} written"
+            );
             Assert.True(found.State.Snapshot.Index <= life.Snapshot);
             Assert.All(found.State.Entries.ToArray(), e => Assert.Equal(Data(1, e.Index, 900), e.Data.ToArray()));
         }
@@ -166,7 +167,12 @@ public sealed class DiskFaultTests : DiskTestBase
                 RaftDisk disk = Open();
                 disk.Write(Entries(1, 1, 10), new HardState(1, 0, 10));
                 disk.UseSnapshot(WriteSnapshot(disk, 5, 1));
-                var newer = new Ready { Snapshot = WriteSnapshot(disk, 50, 2), HardState = new HardState(2, 0, 50), MustSync = true };
+                var newer = new Ready
+                {
+                    Snapshot = WriteSnapshot(disk, 50, 2),
+                    HardState = new HardState(2, 0, 50),
+                    MustSync = true,
+                };
                 Disk.FailAt(Disk.Calls + 1, InputOutput);
                 Assert.Throws<LogIOException>(() => disk.Append(newer));
                 Disk.KillProgram();
@@ -177,9 +183,7 @@ public sealed class DiskFaultTests : DiskTestBase
                 {
                     Open().Dispose();
                 }
-                catch (LogIOException)
-                {
-                }
+                catch (LogIOException) { }
 
                 Disk.FailAt(-1, 0);
                 Disk.CutPower();
@@ -228,12 +232,18 @@ public sealed class DiskFaultTests : DiskTestBase
         Assert.True(e.IsDiskFull);
         Assert.Equal("/raft/next.2.tmp", e.File);
         Disk.KillProgram();
-        Assert.InRange(Assert.Throws<LogIOException>(() =>
-        {
-            RaftDisk again = Open(out RaftRecovery found);
-            Assert.InRange(found.State.Entries.Length, 50, 100);
-            again.Write(Entries(1, (ulong)found.State.Entries.Length + 1, 60, 1000), null);
-        }).ErrorNumber, NoSpace, NoSpace);
+        Assert.InRange(
+            Assert
+                .Throws<LogIOException>(() =>
+                {
+                    RaftDisk again = Open(out RaftRecovery found);
+                    Assert.InRange(found.State.Entries.Length, 50, 100);
+                    again.Write(Entries(1, (ulong)found.State.Entries.Length + 1, 60, 1000), null);
+                })
+                .ErrorNumber,
+            NoSpace,
+            NoSpace
+        );
     }
 
     [Fact]

@@ -79,15 +79,33 @@ internal sealed class DiskHistory
 
         switch (_random.Next(20))
         {
-            case < 8: Append(); break;
-            case < 11: Sync(); break;
-            case < 12: _disk.Maintain(); break;
-            case < 14: TakeSnapshot(); break;
-            case < 15: Install(); break;
-            case < 16: Rotate(); break;
-            case < 17: Reopen(); break;
-            case < 18: Crash(); break;
-            default: AppendMuch(); break;
+            case < 8:
+                Append();
+                break;
+            case < 11:
+                Sync();
+                break;
+            case < 12:
+                _disk.Maintain();
+                break;
+            case < 14:
+                TakeSnapshot();
+                break;
+            case < 15:
+                Install();
+                break;
+            case < 16:
+                Rotate();
+                break;
+            case < 17:
+                Reopen();
+                break;
+            case < 18:
+                Crash();
+                break;
+            default:
+                AppendMuch();
+                break;
         }
     }
 
@@ -203,7 +221,13 @@ internal sealed class DiskHistory
         _model.Voted(hard);
         _model.Installed(index, term);
         _model.Wrote(entries, hard);
-        var ready = new Ready { Snapshot = metadata, Entries = entries, HardState = hard, MustSync = true };
+        var ready = new Ready
+        {
+            Snapshot = metadata,
+            Entries = entries,
+            HardState = hard,
+            MustSync = true,
+        };
         if (_random.Next(2) == 0)
         {
             _disk!.Append(ready);

@@ -18,7 +18,8 @@ public abstract class DiskTestBase
 
     internal RaftDisk Open(ILogCipher? cipher = null) => RaftDisk.Open(Options, Me, out _, cipher, Disk);
 
-    internal RaftDisk Open(out RaftRecovery recovered, ILogCipher? cipher = null) => RaftDisk.Open(Options, Me, out recovered, cipher, Disk);
+    internal RaftDisk Open(out RaftRecovery recovered, ILogCipher? cipher = null) =>
+        RaftDisk.Open(Options, Me, out recovered, cipher, Disk);
 
     /// <summary>Gets the state that a member would find at its next start.</summary>
     internal RaftRecovery Recover(ILogCipher? cipher = null)

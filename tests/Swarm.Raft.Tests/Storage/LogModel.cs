@@ -41,7 +41,11 @@ internal sealed class LogModel
 
             for (int i = 0; i < kept.Length; i++)
             {
-                if (entries[i].Index != kept[i].Index || entries[i].Term != kept[i].Term || !entries[i].Data.Span.SequenceEqual(kept[i].Data.Span))
+                if (
+                    entries[i].Index != kept[i].Index
+                    || entries[i].Term != kept[i].Term
+                    || !entries[i].Data.Span.SequenceEqual(kept[i].Data.Span)
+                )
                 {
                     return $"entry {entries[i]}, not {kept[i]}";
                 }
@@ -68,7 +72,8 @@ internal sealed class LogModel
         }
     }
 
-    internal void Took(ulong index, ulong term, ulong keepFrom) => Add(Last with { Snapshot = index, SnapshotTerm = term, KeepFrom = keepFrom });
+    internal void Took(ulong index, ulong term, ulong keepFrom) =>
+        Add(Last with { Snapshot = index, SnapshotTerm = term, KeepFrom = keepFrom });
 
     /// <summary>Notes that term and vote are written before the entries, and the commit index after them.</summary>
     internal void Voted(HardState? hard)
@@ -93,7 +98,10 @@ internal sealed class LogModel
     internal void Recovered(RaftInitialState read)
     {
         State? found = _possible.Find(s => s.Differs(read) is null);
-        Assert.True(found is not null, $"{_possible.Count} states possible; newest: {Last.Differs(read)}; oldest: {_possible[0].Differs(read)}");
+        Assert.True(
+            found is not null,
+            $"{_possible.Count} states possible; newest: {Last.Differs(read)}; oldest: {_possible[0].Differs(read)}"
+        );
         _possible.Clear();
         _possible.Add(found);
     }

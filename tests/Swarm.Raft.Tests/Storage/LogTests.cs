@@ -24,7 +24,14 @@ public sealed class LogTests : DiskTestBase
         LogEntry[] entries = [Entry(1, 1), new LogEntry(1, 2, default), new LogEntry(2, 3, Data(2, 3, 30), EntryType.ConfChangeV2)];
         using (RaftDisk disk = Open())
         {
-            disk.Append(new Ready { Entries = entries, HardState = new HardState(2, 7, 2), MustSync = true });
+            disk.Append(
+                new Ready
+                {
+                    Entries = entries,
+                    HardState = new HardState(2, 7, 2),
+                    MustSync = true,
+                }
+            );
         }
 
         RaftRecovery found = Recover();
@@ -87,7 +94,14 @@ public sealed class LogTests : DiskTestBase
     public void Append_WithoutMustSync_FlushesNothing()
     {
         using RaftDisk disk = Open();
-        disk.Append(new Ready { Entries = Entries(1, 1, 1), HardState = new HardState(1, 0, 0), MustSync = true });
+        disk.Append(
+            new Ready
+            {
+                Entries = Entries(1, 1, 1),
+                HardState = new HardState(1, 0, 0),
+                MustSync = true,
+            }
+        );
         long calls = Disk.Calls;
 
         disk.Append(new Ready { HardState = new HardState(1, 0, 1), MustSync = false });
@@ -183,9 +197,7 @@ public sealed class LogTests : DiskTestBase
         {
             disk.Write(Entries(1, i, 1, 10_000), new HardState(1, 0, i));
             disk.Sync();
-            while (disk.Maintain())
-            {
-            }
+            while (disk.Maintain()) { }
         }
 
         sizes.AddRange(Files(".log").Select(f => (long)Disk.ReadAll(PathOf(f)).Length));
@@ -195,9 +207,7 @@ public sealed class LogTests : DiskTestBase
         WriteSnapshot(disk, disk.LastIndex, 1);
         disk.UseSnapshot(Metadata(disk.LastIndex, 1), disk.LastIndex + 1);
         disk.Sync();
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.InRange(disk.BytesOnDisk, 1, 1024 * 1024 + (2 * RaftDiskOptions.MinSegmentBytes));
         Assert.Equal(Disk.Bytes, disk.BytesOnDisk);
@@ -208,9 +218,7 @@ public sealed class LogTests : DiskTestBase
     {
         RaftDiskOptions options = RaftDiskOptions.Embedded(Home);
         using RaftDisk disk = RaftDisk.Open(options, Me, out _, null, Disk);
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.InRange(Disk.Bytes, 1, 2 * 1024 * 1024);
         Assert.Equal(Disk.Bytes, disk.BytesOnDisk);
@@ -252,7 +260,9 @@ public sealed class LogTests : DiskTestBase
         Open().Dispose();
         byte[] before = Disk.ReadAll(PathOf("0000000000000001.log"));
 
-        LogCorruptedException e = Assert.Throws<LogCorruptedException>(() => RaftDisk.Open(Options, new LogIdentity("c1", 8), out _, null, Disk));
+        LogCorruptedException e = Assert.Throws<LogCorruptedException>(() =>
+            RaftDisk.Open(Options, new LogIdentity("c1", 8), out _, null, Disk)
+        );
 
         Assert.Contains("Member = 7", e.Message, StringComparison.Ordinal);
         Assert.Equal(before, Disk.ReadAll(PathOf("0000000000000001.log")));
@@ -270,7 +280,11 @@ public sealed class LogTests : DiskTestBase
             disk.Sync();
         }
 
-        Disk.FlipBit(PathOf("0000000000000001.log"), Disk.ReadAll(PathOf("0000000000000001.log")).AsSpan().LastIndexOfAnyExcept((byte)0) - 2, 3);
+        Disk.FlipBit(
+            PathOf("0000000000000001.log"),
+            Disk.ReadAll(PathOf("0000000000000001.log")).AsSpan().LastIndexOfAnyExcept((byte)0) - 2,
+            3
+        );
         byte[] before = Disk.ReadAll(PathOf("0000000000000001.log"));
 
         RaftRecovery found = RaftDisk.Inspect(Home, null, Disk);

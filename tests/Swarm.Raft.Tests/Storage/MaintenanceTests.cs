@@ -12,7 +12,14 @@ public sealed class MaintenanceTests : DiskTestBase
         Options.SegmentBytes = 4 * 1024 * 1024;
         using RaftDisk disk = Open();
         var workQueue = new Queue();
-        new RaftDiskStorage(disk, workQueue).Write([new Ready { Entries = Entries(1, 1, 1), HardState = new HardState(1, 0, 0), MustSync = true }]);
+        new RaftDiskStorage(disk, workQueue).Write([
+            new Ready
+            {
+                Entries = Entries(1, 1, 1),
+                HardState = new HardState(1, 0, 0),
+                MustSync = true,
+            },
+        ]);
         bool written = false;
         workQueue.Post(() => written = true);
 
@@ -21,9 +28,7 @@ public sealed class MaintenanceTests : DiskTestBase
 
         Assert.True(written);
         Assert.True(disk.HasPendingMaintenance);
-        while (workQueue.RunOne())
-        {
-        }
+        while (workQueue.RunOne()) { }
 
         Assert.False(disk.HasPendingMaintenance);
     }

@@ -28,9 +28,7 @@ public sealed class RealFileTests : IDisposable
             disk.UseSnapshot(DiskTestBase.WriteSnapshot(disk, 250, 1, 500_000), 240);
             using SnapshotReadStream held = disk.OpenSnapshot()!;
             disk.UseSnapshot(DiskTestBase.WriteSnapshot(disk, 260, 1, 500_000), 251);
-            while (disk.Maintain())
-            {
-            }
+            while (disk.Maintain()) { }
 
             Assert.Equal(DiskTestBase.Data(1, 250, 500_000), DiskTestBase.ReadAll(held));
             Assert.Throws<LogIOException>(() => RaftDisk.Open(options, DiskTestBase.Me, out _, new AesTestCipher(1)));
@@ -42,7 +40,10 @@ public sealed class RealFileTests : IDisposable
         Assert.Equal(DiskTestBase.Data(1, 260, 500_000), DiskTestBase.ReadAll(again.OpenSnapshot()!));
         if (!OperatingSystem.IsWindows())
         {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(options.Directory));
+            Assert.Equal(
+                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+                File.GetUnixFileMode(options.Directory)
+            );
             foreach (string file in Directory.GetFiles(options.Directory))
             {
                 Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
@@ -60,8 +61,9 @@ public sealed class RealFileTests : IDisposable
         LogIOException flush = Assert.Throws<LogIOException>(full.Flush);
         LogIOException missing = Assert.Throws<LogIOException>(() => files.Open(Path.Combine(_directory, "none"), writable: false));
         LogIOException directory = Assert.Throws<LogIOException>(() => files.SyncDirectory(Path.Combine(_directory, "none")));
-        LogIOException rename = Assert.Throws<LogIOException>(
-            () => files.Rename(Path.Combine(_directory, "none"), Path.Combine(_directory, "x")));
+        LogIOException rename = Assert.Throws<LogIOException>(() =>
+            files.Rename(Path.Combine(_directory, "none"), Path.Combine(_directory, "x"))
+        );
 
         Assert.True(write.IsDiskFull);
         Assert.Equal((DiskOperation.Write, "/dev/full"), (write.Operation, write.File));
@@ -103,8 +105,13 @@ public sealed class RealFileTests : IDisposable
             ulong last = Math.Max(found.State.Snapshot.Index, found.State.Entries.Length > 0 ? found.State.Entries.Span[^1].Index : 0);
             Assert.InRange(last, reported, reported + 2000);
             Assert.True(found.State.Snapshot.Index > 0);
-            Assert.All(found.State.Entries.ToArray(), e => Assert.Equal(DiskTestBase.Data(1, e.Index, ChildWriter.Bytes), e.Data.ToArray()));
-            Assert.Equal(DiskTestBase.Data(1, found.State.Snapshot.Index, ChildWriter.SnapshotBytes), DiskTestBase.ReadAll(disk.OpenSnapshot()!));
+            Assert.All(found.State.Entries.ToArray(), e =>
+                Assert.Equal(DiskTestBase.Data(1, e.Index, ChildWriter.Bytes), e.Data.ToArray())
+            );
+            Assert.Equal(
+                DiskTestBase.Data(1, found.State.Snapshot.Index, ChildWriter.SnapshotBytes),
+                DiskTestBase.ReadAll(disk.OpenSnapshot()!)
+            );
         }
     }
 
@@ -141,7 +148,14 @@ public sealed class RealFileTests : IDisposable
         {
             for (int i = from; i < to; i += batch)
             {
-                disk.Append(new Ready { Entries = entries.AsMemory(i, batch), HardState = new HardState(1, 7, (ulong)i), MustSync = true });
+                disk.Append(
+                    new Ready
+                    {
+                        Entries = entries.AsMemory(i, batch),
+                        HardState = new HardState(1, 7, (ulong)i),
+                        MustSync = true,
+                    }
+                );
             }
         }
 
@@ -175,9 +189,7 @@ public sealed class RealFileTests : IDisposable
                 disk.UseSnapshot(DiskTestBase.WriteSnapshot(disk, i, 1, 1_000_000));
             }
 
-            while (disk.Maintain())
-            {
-            }
+            while (disk.Maintain()) { }
 
             disked = Math.Max(disked, disk.BytesOnDisk);
             memory = i is 100 or 200 ? GC.GetTotalMemory(forceFullCollection: true) - memory : memory;

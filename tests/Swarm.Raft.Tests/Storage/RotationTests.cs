@@ -17,7 +17,14 @@ public sealed class RotationTests : DiskTestBase
         var cipher = new AesTestCipher(1);
         using RaftDisk disk = Open(cipher);
         RaftDiskStorage storage = Storage(disk);
-        storage.Write([new Ready { Entries = Entries(1, 1, 10), HardState = new HardState(1, 0, 4), MustSync = true }]);
+        storage.Write([
+            new Ready
+            {
+                Entries = Entries(1, 1, 10),
+                HardState = new HardState(1, 0, 4),
+                MustSync = true,
+            },
+        ]);
         cipher.Add(2);
         storage.RotateSoon();
         _writing.Run();

@@ -59,9 +59,7 @@ public sealed class SnapshotTests : DiskTestBase
         int segments = Files(".log").Length;
 
         ulong keepFrom = disk.UseSnapshot(WriteSnapshot(disk, 150, 1));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal(141u, keepFrom);
         Assert.InRange(Files(".log").Length, 2, segments - 3);
@@ -97,19 +95,16 @@ public sealed class SnapshotTests : DiskTestBase
             disk.UseSnapshot(WriteSnapshot(disk, i, 1));
         }
 
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal(
             ["0000000000000004-0000000000000001.snap", "0000000000000005-0000000000000001.snap", "0000000000000006-0000000000000001.snap"],
-            Files(".snap"));
+            Files(".snap")
+        );
         disk.Dispose();
         Options.KeepOldSnapshots = 0;
         using RaftDisk again = Open();
-        while (again.Maintain())
-        {
-        }
+        while (again.Maintain()) { }
 
         Assert.Equal(["0000000000000006-0000000000000001.snap"], Files(".snap"));
     }
@@ -124,9 +119,7 @@ public sealed class SnapshotTests : DiskTestBase
 
         disk.UseSnapshot(old);
 
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal(5u, disk.Snapshot.Index);
         Assert.Equal(["0000000000000005-0000000000000001.snap"], Files(".snap"));
@@ -139,10 +132,15 @@ public sealed class SnapshotTests : DiskTestBase
         {
             disk.DiscardSnapshot(WriteSnapshot(disk, 50, 3));
             Assert.Null(disk.OpenSnapshot(Metadata(50, 3)));
-            disk.Append(new Ready { Snapshot = WriteSnapshot(disk, 50, 3), HardState = new HardState(3, 0, 50), MustSync = true });
-            while (disk.Maintain())
-            {
-            }
+            disk.Append(
+                new Ready
+                {
+                    Snapshot = WriteSnapshot(disk, 50, 3),
+                    HardState = new HardState(3, 0, 50),
+                    MustSync = true,
+                }
+            );
+            while (disk.Maintain()) { }
 
             Assert.Equal(["0000000000000032-0000000000000003.snap"], Files(".snap"));
             Assert.Equal(["next.2.tmp"], Files(".tmp"));
@@ -173,7 +171,15 @@ public sealed class SnapshotTests : DiskTestBase
             disk.Write(Entries(1, 1, 10), new HardState(1, 0, 5));
             disk.Sync();
             SnapshotMetadata metadata = WriteSnapshot(disk, 50, 3);
-            disk.Append(new Ready { Snapshot = metadata, Entries = Entries(3, 51, 2), HardState = new HardState(4, 0, 50), MustSync = true });
+            disk.Append(
+                new Ready
+                {
+                    Snapshot = metadata,
+                    Entries = Entries(3, 51, 2),
+                    HardState = new HardState(4, 0, 50),
+                    MustSync = true,
+                }
+            );
             Assert.Equal(52u, disk.LastIndex);
         }
 
@@ -189,18 +195,24 @@ public sealed class SnapshotTests : DiskTestBase
     {
         using RaftDisk disk = Open();
         SnapshotMetadata sent = Metadata(50, 3);
-        using SnapshotWriteStream first = disk.BeginSnapshot(sent), second = disk.BeginSnapshot(sent);
+        using SnapshotWriteStream first = disk.BeginSnapshot(sent),
+            second = disk.BeginSnapshot(sent);
         first.Write(Data(3, 50, 100));
         second.Write(Data(3, 50, 100));
         first.Complete();
-        disk.Append(new Ready { Snapshot = sent, HardState = new HardState(3, 0, 50), MustSync = true });
+        disk.Append(
+            new Ready
+            {
+                Snapshot = sent,
+                HardState = new HardState(3, 0, 50),
+                MustSync = true,
+            }
+        );
         second.Complete();
 
         disk.Write(Entries(3, 51, 10), new HardState(3, 0, 60));
         disk.UseSnapshot(WriteSnapshot(disk, 60, 3));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal(60u, disk.Snapshot.Index);
         Assert.Equal(["000000000000003c-0000000000000003.snap"], Files(".snap"));
@@ -211,14 +223,19 @@ public sealed class SnapshotTests : DiskTestBase
     {
         var cipher = new AesTestCipher(1);
         using RaftDisk disk = Open(cipher);
-        disk.Append(new Ready { Snapshot = WriteSnapshot(disk, 50, 3), HardState = new HardState(3, 0, 50), MustSync = true });
+        disk.Append(
+            new Ready
+            {
+                Snapshot = WriteSnapshot(disk, 50, 3),
+                HardState = new HardState(3, 0, 50),
+                MustSync = true,
+            }
+        );
         cipher.Add(2);
         disk.Rotate();
 
         disk.UseSnapshot(WriteSnapshot(disk, 50, 3));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal([2u], disk.KeysInUse());
     }
@@ -289,9 +306,7 @@ public sealed class SnapshotTests : DiskTestBase
         SnapshotReadStream old = disk.OpenSnapshot()!;
 
         disk.UseSnapshot(WriteSnapshot(disk, 6, 1));
-        while (disk.Maintain())
-        {
-        }
+        while (disk.Maintain()) { }
 
         Assert.Equal(["0000000000000006-0000000000000001.snap"], Files(".snap"));
         Assert.Equal(Data(1, 5, 200_000), ReadAll(old));
@@ -323,9 +338,7 @@ public sealed class SnapshotTests : DiskTestBase
                 disk.Sync();
                 disk.UseSnapshot(WriteSnapshot(disk, 600, 1));
                 disk.UseSnapshot(WriteSnapshot(disk, 900, 1));
-                while (disk.Maintain())
-                {
-                }
+                while (disk.Maintain()) { }
             }
 
             string newest = PathOf(Files(".snap")[^1]);

@@ -137,5 +137,14 @@ internal sealed class Member
         _log.RemoveAll(entry => entry.Index < keepFrom);
     }
 
-    private RawNode Start() => new(Options, new RaftInitialState { HardState = _hard, Snapshot = _snapshot, Entries = _log.ToArray() });
+    private RawNode Start() =>
+        new(
+            Options,
+            new RaftInitialState
+            {
+                HardState = _hard,
+                Snapshot = _snapshot,
+                Entries = _log.ToArray(),
+            }
+        );
 }

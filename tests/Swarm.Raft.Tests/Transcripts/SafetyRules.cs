@@ -15,8 +15,10 @@ internal sealed class SafetyRules
             RawNode node = member.Node;
             if (node.Role == RaftRole.Leader)
             {
-                Assert.True(_leaders.TryAdd(node.Term, id) || _leaders[node.Term] == id,
-                    $"two leaders of term {node.Term}: {_leaders[node.Term]} and {id}");
+                Assert.True(
+                    _leaders.TryAdd(node.Term, id) || _leaders[node.Term] == id,
+                    $"two leaders of term {node.Term}: {_leaders[node.Term]} and {id}"
+                );
             }
 
             Assert.True(member.Hard.Term >= _terms.GetValueOrDefault(id), $"member {id} lost a term");
@@ -25,8 +27,10 @@ internal sealed class SafetyRules
             {
                 LogEntry entry = member.Applied[i];
                 Assert.Equal((ulong)i + 1, entry.Index);
-                Assert.True(_committed.TryAdd(entry.Index, entry) || Same(_committed[entry.Index], entry),
-                    $"member {id} applied a different entry {TranscriptFormat.Of(entry)}");
+                Assert.True(
+                    _committed.TryAdd(entry.Index, entry) || Same(_committed[entry.Index], entry),
+                    $"member {id} applied a different entry {TranscriptFormat.Of(entry)}"
+                );
             }
         }
 
@@ -51,8 +55,11 @@ internal sealed class SafetyRules
             foreach (LogEntry theirs in b.Log.Where(e => e.Index == ours.Index))
             {
                 agree |= theirs.Term == ours.Term;
-                Assert.True(!agree || Same(ours, theirs), $"the logs match up to the entry before {TranscriptFormat.Of(ours)}, but then differ: " +
-                    $"{TranscriptFormat.Of(theirs)}");
+                Assert.True(
+                    !agree || Same(ours, theirs),
+                    $"the logs match up to the entry before {TranscriptFormat.Of(ours)}, but then differ: "
+                        + $"{TranscriptFormat.Of(theirs)}"
+                );
             }
         }
     }

@@ -8,10 +8,12 @@ internal sealed partial class Transcript
 {
     private void Stabilise(ulong[] among)
     {
-        for (bool busy = true; busy;)
+        for (bool busy = true; busy; )
         {
             busy = false;
-            foreach ((ulong id, Member member) in _members.Where(pair => !pair.Value.Stopped && (among.Length == 0 || among.Contains(pair.Key))))
+            foreach (
+                (ulong id, Member member) in _members.Where(pair => !pair.Value.Stopped && (among.Length == 0 || among.Contains(pair.Key)))
+            )
             {
                 while (member.Writing > 0)
                 {
@@ -56,8 +58,10 @@ internal sealed partial class Transcript
         foreach ((ulong id, Member member) in _members)
         {
             RaftStatus now = member.Node.Status;
-            Say($"{id} {now.SoftState.Role} term {now.HardState.Term} leader {now.SoftState.Leader} "
-                + $"last {now.LastIndex} commit {now.HardState.Commit}{(member.Stopped ? " (stopped)" : "")}");
+            Say(
+                $"{id} {now.SoftState.Role} term {now.HardState.Term} leader {now.SoftState.Leader} "
+                    + $"last {now.LastIndex} commit {now.HardState.Commit}{(member.Stopped ? " (stopped)" : "")}"
+            );
         }
     }
 
@@ -136,20 +140,30 @@ internal sealed partial class Transcript
         }
     }
 
-    private bool IsCut(in RaftMessage m) => _isolated.Contains(m.From) || _isolated.Contains(m.To) || _cuts.Contains((m.From, m.To))
-        || !_members.TryGetValue(m.To, out Member? to) || to.Stopped;
+    private bool IsCut(in RaftMessage m) =>
+        _isolated.Contains(m.From)
+        || _isolated.Contains(m.To)
+        || _cuts.Contains((m.From, m.To))
+        || !_members.TryGetValue(m.To, out Member? to)
+        || to.Stopped;
 
     /// <summary>
     /// Takes all messages, or only some. Filters are a type, or the members: "2->", "->1", "2->1". A number at the end limits the number of
     /// messages.
     /// </summary>
-    private void Take(string[] words, Func<RaftMessage, bool> what) => Take(words, m => { _ = what(m); });
+    private void Take(string[] words, Func<RaftMessage, bool> what) => Take(words, m =>
+        {
+            _ = what(m);
+        });
 
     private void Take(string[] words, Action<RaftMessage> what)
     {
         bool counted = words.Length > 0 && words[^1].All(char.IsAsciiDigit);
         string[] filters = counted ? words[..^1] : words;
-        RaftMessage[] chosen = [.. _wire.Where(m => filters.All(filter => Fits(m, filter))).Take(counted ? (int)Number(words[^1]) : int.MaxValue)];
+        RaftMessage[] chosen =
+        [
+            .. _wire.Where(m => filters.All(filter => Fits(m, filter))).Take(counted ? (int)Number(words[^1]) : int.MaxValue),
+        ];
         foreach (RaftMessage m in chosen)
         {
             _wire.Remove(m);
@@ -157,7 +171,8 @@ internal sealed partial class Transcript
         }
     }
 
-    private static bool Fits(in RaftMessage m, string filter) => filter.StartsWith("->", StringComparison.Ordinal) ? filter == $"->{m.To}"
+    private static bool Fits(in RaftMessage m, string filter) =>
+        filter.StartsWith("->", StringComparison.Ordinal) ? filter == $"->{m.To}"
         : filter.EndsWith("->", StringComparison.Ordinal) ? filter == $"{m.From}->"
         : filter.Contains("->", StringComparison.Ordinal) ? filter == $"{m.From}->{m.To}"
         : TranscriptFormat.Of(m).Split(' ')[1] == filter;
@@ -192,8 +207,10 @@ internal sealed partial class Transcript
         }
         else if (what == "raft-log")
         {
-            Say($"{id} stores term {member.Hard.Term} vote {member.Hard.Vote} commit {member.Hard.Commit} "
-                + $"snapshot {member.Snapshot.Term}/{member.Snapshot.Index}");
+            Say(
+                $"{id} stores term {member.Hard.Term} vote {member.Hard.Vote} commit {member.Hard.Commit} "
+                    + $"snapshot {member.Snapshot.Term}/{member.Snapshot.Index}"
+            );
             Say($"{id} log {TranscriptFormat.Of(member.Log.ToArray())}");
         }
         else
@@ -205,8 +222,10 @@ internal sealed partial class Transcript
     private void Status(ulong id, RaftStatus now)
     {
         string transfer = now.TransferTarget != 0 ? $" transfers leadership to {now.TransferTarget}" : "";
-        Say($"{id} {now.SoftState.Role} term {now.HardState.Term} vote {now.HardState.Vote} leader {now.SoftState.Leader} "
-            + $"log {now.FirstIndex}..{now.LastIndex} commit {now.HardState.Commit} applied {now.Applied} {now.Configuration}{transfer}");
+        Say(
+            $"{id} {now.SoftState.Role} term {now.HardState.Term} vote {now.HardState.Vote} leader {now.SoftState.Leader} "
+                + $"log {now.FirstIndex}..{now.LastIndex} commit {now.HardState.Commit} applied {now.Applied} {now.Configuration}{transfer}"
+        );
         foreach (MemberStatus member in now.Members)
         {
             string more = $"{(member.RecentActive ? "" : " silent")}{(member.IsLearner ? " learner" : "")}";
@@ -230,12 +249,17 @@ internal sealed partial class Transcript
             "commit" => $"{now.HardState.Commit}",
             "target" => $"{now.TransferTarget}",
             "config" => now.Configuration.ToString(),
-            "data" => string.Join(' ', member.Applied.Where(static e => e.Type == EntryType.Normal && e.Data.Length > 0).Select(TranscriptFormat.What)),
+            "data" => string.Join(
+                ' ',
+                member.Applied.Where(static e => e.Type == EntryType.Normal && e.Data.Length > 0).Select(TranscriptFormat.What)
+            ),
             "log-terms" => string.Join(' ', member.Log.Select(static e => e.Term)),
             "needs-snapshot" => member.Node.SnapshotRequired ? "yes" : "no",
             "idle" => member.Node.HasReady ? "no" : "yes",
-            _ when words[1].StartsWith("state-of-", StringComparison.Ordinal) =>
-                now.Members.Where(m => m.Id == Number(words[1][9..])).Select(static m => $"{m.State}").FirstOrDefault("none"),
+            _ when words[1].StartsWith("state-of-", StringComparison.Ordinal) => now
+                .Members.Where(m => m.Id == Number(words[1][9..]))
+                .Select(static m => $"{m.State}")
+                .FirstOrDefault("none"),
             _ => throw new NotSupportedException($"there is no value {words[1]}"),
         };
         Assert.True(found == desired, $"member {words[0]} has {words[1]} '{found}'");

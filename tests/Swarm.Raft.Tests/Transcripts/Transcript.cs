@@ -23,7 +23,12 @@ internal sealed partial class Transcript
     {
         var transcript = new Transcript();
         broken = [];
-        foreach (string line in text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n').Where(static line => !line.StartsWith("  ", StringComparison.Ordinal)))
+        foreach (
+            string line in text.ReplaceLineEndings("\n")
+                .TrimEnd('\n')
+                .Split('\n')
+                .Where(static line => !line.StartsWith("  ", StringComparison.Ordinal))
+        )
         {
             transcript._output.Append(line).Append('\n');
             if (!line.StartsWith("> ", StringComparison.Ordinal))
@@ -36,8 +41,14 @@ internal sealed partial class Transcript
                 transcript.Do(line[2..].Split(' ', StringSplitOptions.RemoveEmptyEntries));
                 transcript._laws.Check(transcript._members);
             }
-            catch (Exception e) when (e is Xunit.Sdk.XunitException or KeyNotFoundException or FormatException
-                or IndexOutOfRangeException or NotSupportedException)
+            catch (Exception e)
+                when (e
+                        is Xunit.Sdk.XunitException
+                            or KeyNotFoundException
+                            or FormatException
+                            or IndexOutOfRangeException
+                            or NotSupportedException
+                )
             {
                 broken.Add($"{line}: {e.Message}");
             }
@@ -53,23 +64,70 @@ internal sealed partial class Transcript
         {
             switch (words[0])
             {
-                case "add-nodes": AddNodes(rest); break;
-                case "add-node": Add(Number(rest[0]), ConfState.Empty, rest[1..]); break;
-                case "disk": Disk(rest); break;
-                case "deliver": Take(rest, Deliver); break;
-                case "deliver-twice": Take(rest, m => { Deliver(m); Deliver(m); }); break;
-                case "deliver-last": _wire.Reverse(); Take(rest, Deliver); _wire.Reverse(); break;
-                case "drop": Take(rest, m => Say($"drops {TranscriptFormat.Of(m)}")); break;
-                case "wire": _wire.ForEach(m => Say(TranscriptFormat.Of(m))); break;
-                case "isolate": _isolated.UnionWith(rest.Select(Number)); break;
-                case "cut": _cuts.Add(Way(rest[0])); break;
-                case "heal": _isolated.Clear(); _cuts.Clear(); break;
-                case "stabilise": Stabilise([.. rest.Select(Number)]); break;
-                case "settle": Settle([.. rest.Select(Number)]); break;
-                case "tick-all": foreach (ulong id in _members.Keys.ToArray()) { TickOnce(id, rest); } break;
-                case "expect": Expect(rest); break;
-                case "status" or "raft-log" or "applied": foreach (string id in rest) { Tell(words[0], Number(id)); } break;
-                default: Order(words[0], Number(rest[0]), rest[1..]); break;
+                case "add-nodes":
+                    AddNodes(rest);
+                    break;
+                case "add-node":
+                    Add(Number(rest[0]), ConfState.Empty, rest[1..]);
+                    break;
+                case "disk":
+                    Disk(rest);
+                    break;
+                case "deliver":
+                    Take(rest, Deliver);
+                    break;
+                case "deliver-twice":
+                    Take(rest, m =>
+                    {
+                        Deliver(m);
+                        Deliver(m);
+                    });
+                    break;
+                case "deliver-last":
+                    _wire.Reverse();
+                    Take(rest, Deliver);
+                    _wire.Reverse();
+                    break;
+                case "drop":
+                    Take(rest, m => Say($"drops {TranscriptFormat.Of(m)}"));
+                    break;
+                case "wire":
+                    _wire.ForEach(m => Say(TranscriptFormat.Of(m)));
+                    break;
+                case "isolate":
+                    _isolated.UnionWith(rest.Select(Number));
+                    break;
+                case "cut":
+                    _cuts.Add(Way(rest[0]));
+                    break;
+                case "heal":
+                    _isolated.Clear();
+                    _cuts.Clear();
+                    break;
+                case "stabilise":
+                    Stabilise([.. rest.Select(Number)]);
+                    break;
+                case "settle":
+                    Settle([.. rest.Select(Number)]);
+                    break;
+                case "tick-all":
+                    foreach (ulong id in _members.Keys.ToArray())
+                    {
+                        TickOnce(id, rest);
+                    }
+                    break;
+                case "expect":
+                    Expect(rest);
+                    break;
+                case "status" or "raft-log" or "applied":
+                    foreach (string id in rest)
+                    {
+                        Tell(words[0], Number(id));
+                    }
+                    break;
+                default:
+                    Order(words[0], Number(rest[0]), rest[1..]);
+                    break;
             }
         }
         catch (Exception e) when (e is RaftStateException or ArgumentException or InvalidOperationException)
@@ -85,27 +143,70 @@ internal sealed partial class Transcript
         RawNode node = member.Node;
         switch (order)
         {
-            case "campaign": node.Campaign(); break;
-            case "propose": Propose(node, words); break;
-            case "propose-conf": ProposeConf(node, words); break;
-            case "tick": Tick(node, words.Length > 0 ? (int)Number(words[0]) : 1); break;
-            case "tick-election": TickElection(id, node); break;
-            case "ready": Ready(id); break;
-            case "take": TakeReady(id); break;
-            case "write": Write(id); break;
-            case "hold-applying": member.HoldsApplying = true; break;
-            case "apply": member.HoldsApplying = false; member.Apply(); Say($"{id} applied up to {node.Status.Applied}"); break;
-            case "stop": member.Stop(); break;
-            case "restart": member.Restart(); break;
-            case "compact": member.Compact(Number(words[0]), words.Length > 1 ? Number(words[1]) : Number(words[0]) + 1); break;
-            case "transfer-leadership": node.TransferLeadership(Number(words[0])); break;
-            case "step-down": node.StepDown(node.Term); break;
-            case "read-index": Say(node.ReadIndex(Encoding.UTF8.GetBytes(words[0])) ? "requested" : "rejected"); break;
-            case "report-unreachable": node.ReportUnreachable(Number(words[0])); break;
-            case "report-snapshot": node.ReportSnapshot(Number(words[0]), words[1] == "arrived"); break;
-            case "report-healthy": node.ReportHealthy(Number(words[0]), true); break;
-            case "report-leader-lost": node.ReportLeaderLost(Number(words[0])); break;
-            default: throw new NotSupportedException($"there is no command {order}");
+            case "campaign":
+                node.Campaign();
+                break;
+            case "propose":
+                Propose(node, words);
+                break;
+            case "propose-conf":
+                ProposeConf(node, words);
+                break;
+            case "tick":
+                Tick(node, words.Length > 0 ? (int)Number(words[0]) : 1);
+                break;
+            case "tick-election":
+                TickElection(id, node);
+                break;
+            case "ready":
+                Ready(id);
+                break;
+            case "take":
+                TakeReady(id);
+                break;
+            case "write":
+                Write(id);
+                break;
+            case "hold-applying":
+                member.HoldsApplying = true;
+                break;
+            case "apply":
+                member.HoldsApplying = false;
+                member.Apply();
+                Say($"{id} applied up to {node.Status.Applied}");
+                break;
+            case "stop":
+                member.Stop();
+                break;
+            case "restart":
+                member.Restart();
+                break;
+            case "compact":
+                member.Compact(Number(words[0]), words.Length > 1 ? Number(words[1]) : Number(words[0]) + 1);
+                break;
+            case "transfer-leadership":
+                node.TransferLeadership(Number(words[0]));
+                break;
+            case "step-down":
+                node.StepDown(node.Term);
+                break;
+            case "read-index":
+                Say(node.ReadIndex(Encoding.UTF8.GetBytes(words[0])) ? "requested" : "rejected");
+                break;
+            case "report-unreachable":
+                node.ReportUnreachable(Number(words[0]));
+                break;
+            case "report-snapshot":
+                node.ReportSnapshot(Number(words[0]), words[1] == "arrived");
+                break;
+            case "report-healthy":
+                node.ReportHealthy(Number(words[0]), true);
+                break;
+            case "report-leader-lost":
+                node.ReportLeaderLost(Number(words[0]));
+                break;
+            default:
+                throw new NotSupportedException($"there is no command {order}");
         }
     }
 
@@ -115,8 +216,9 @@ internal sealed partial class Transcript
         ulong[] learners = [.. Setting(words, "learners", "").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(Number)];
         var members = new ConfState(ids.Except(learners), learners);
         bool log = Setting(words, "begin", "") == "log";
-        RaftInitialState begin = RaftInitialState.Bootstrap(
-            [.. ids.Select(id => new ConfChange(learners.Contains(id) ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, id))]);
+        RaftInitialState begin = RaftInitialState.Bootstrap([
+            .. ids.Select(id => new ConfChange(learners.Contains(id) ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, id)),
+        ]);
         foreach (ulong id in ids)
         {
             Add(id, log ? ConfState.Empty : members, words);
@@ -186,22 +288,29 @@ internal sealed partial class Transcript
     /// <summary>Proposes a membership change: v1 | auto | implicit | explicit | leave, then +voter, ~learner, -removed, =updated.</summary>
     private void ProposeConf(RawNode node, string[] words)
     {
-        ConfChangeSingle[] changes = [.. words[1..].Select(static word => new ConfChangeSingle(
-            word[0] switch
+        ConfChangeSingle[] changes =
+        [
+            .. words[1..]
+                .Select(static word => new ConfChangeSingle(
+                    word[0] switch
+                    {
+                        '+' => ConfChangeType.AddNode,
+                        '~' => ConfChangeType.AddLearnerNode,
+                        '-' => ConfChangeType.RemoveNode,
+                        _ => ConfChangeType.UpdateNode,
+                    },
+                    Number(word[1..])
+                )),
+        ];
+        Rejection(
+            words[0] switch
             {
-                '+' => ConfChangeType.AddNode,
-                '~' => ConfChangeType.AddLearnerNode,
-                '-' => ConfChangeType.RemoveNode,
-                _ => ConfChangeType.UpdateNode,
-            },
-            Number(word[1..])))];
-        Rejection(words[0] switch
-        {
-            "v1" => node.ProposeConfChange(new ConfChange(changes[0].Type, changes[0].NodeId)),
-            "implicit" => node.ProposeConfChange(new ConfChangeV2(changes, ConfChangeTransition.JointImplicit)),
-            "explicit" => node.ProposeConfChange(new ConfChangeV2(changes, ConfChangeTransition.JointExplicit)),
-            _ => node.ProposeConfChange(new ConfChangeV2(changes)),
-        });
+                "v1" => node.ProposeConfChange(new ConfChange(changes[0].Type, changes[0].NodeId)),
+                "implicit" => node.ProposeConfChange(new ConfChangeV2(changes, ConfChangeTransition.JointImplicit)),
+                "explicit" => node.ProposeConfChange(new ConfChangeV2(changes, ConfChangeTransition.JointExplicit)),
+                _ => node.ProposeConfChange(new ConfChangeV2(changes)),
+            }
+        );
     }
 
     private void Rejection(ProposalResult result)

@@ -21,62 +21,73 @@ internal static class TranscriptFormat
             return Short(Encoding.UTF8.GetString(entry.Data.Span));
         }
 
-        ConfChangeV2 change = entry.Type == EntryType.ConfChange ? ConfChange.Decode(entry.Data.Span).AsV2() : ConfChangeV2.Decode(entry.Data.Span);
-        string kind = change.IsLeave ? "leave" : entry.Type == EntryType.ConfChange ? "v1" : change.Transition switch
-        {
-            ConfChangeTransition.JointImplicit => "implicit",
-            ConfChangeTransition.JointExplicit => "explicit",
-            _ => "auto",
-        };
+        ConfChangeV2 change =
+            entry.Type == EntryType.ConfChange ? ConfChange.Decode(entry.Data.Span).AsV2() : ConfChangeV2.Decode(entry.Data.Span);
+        string kind =
+            change.IsLeave ? "leave"
+            : entry.Type == EntryType.ConfChange ? "v1"
+            : change.Transition switch
+            {
+                ConfChangeTransition.JointImplicit => "implicit",
+                ConfChangeTransition.JointExplicit => "explicit",
+                _ => "auto",
+            };
         return $"<{string.Join(' ', change.Changes.Select(Of).Prepend(kind))}>";
     }
 
-    private static string Of(ConfChangeSingle change) => change.Type switch
-    {
-        ConfChangeType.AddNode => $"+{change.NodeId}",
-        ConfChangeType.AddLearnerNode => $"~{change.NodeId}",
-        ConfChangeType.RemoveNode => $"-{change.NodeId}",
-        _ => $"={change.NodeId}",
-    };
+    private static string Of(ConfChangeSingle change) =>
+        change.Type switch
+        {
+            ConfChangeType.AddNode => $"+{change.NodeId}",
+            ConfChangeType.AddLearnerNode => $"~{change.NodeId}",
+            ConfChangeType.RemoveNode => $"-{change.NodeId}",
+            _ => $"={change.NodeId}",
+        };
 
-    private static string Short(string data) => data.Length == 0 ? "(empty)"
-        : data.Length > 12 && data.All(c => c == data[0]) ? $"{data[0]}*{data.Length}" : data;
+    private static string Short(string data) =>
+        data.Length == 0 ? "(empty)"
+        : data.Length > 12 && data.All(c => c == data[0]) ? $"{data[0]}*{data.Length}"
+        : data;
 
-    private static string Name(MessageType type) => type switch
-    {
-        MessageType.MsgProp => "prop",
-        MessageType.MsgApp => "append",
-        MessageType.MsgAppResp => "append-response",
-        MessageType.MsgVote => "vote",
-        MessageType.MsgVoteResp => "vote-response",
-        MessageType.MsgPreVote => "pre-vote",
-        MessageType.MsgPreVoteResp => "pre-vote-response",
-        MessageType.MsgSnap => "snapshot",
-        MessageType.MsgHeartbeat => "heartbeat",
-        MessageType.MsgHeartbeatResp => "heartbeat-response",
-        MessageType.MsgTransferLeader => "transfer",
-        MessageType.MsgTimeoutNow => "timeout-now",
-        MessageType.MsgReadIndex => "read-index",
-        MessageType.MsgReadIndexResp => "read-index-response",
-        _ => type.ToString(),
-    };
+    private static string Name(MessageType type) =>
+        type switch
+        {
+            MessageType.MsgProp => "prop",
+            MessageType.MsgApp => "append",
+            MessageType.MsgAppResp => "append-response",
+            MessageType.MsgVote => "vote",
+            MessageType.MsgVoteResp => "vote-response",
+            MessageType.MsgPreVote => "pre-vote",
+            MessageType.MsgPreVoteResp => "pre-vote-response",
+            MessageType.MsgSnap => "snapshot",
+            MessageType.MsgHeartbeat => "heartbeat",
+            MessageType.MsgHeartbeatResp => "heartbeat-response",
+            MessageType.MsgTransferLeader => "transfer",
+            MessageType.MsgTimeoutNow => "timeout-now",
+            MessageType.MsgReadIndex => "read-index",
+            MessageType.MsgReadIndexResp => "read-index-response",
+            _ => type.ToString(),
+        };
 
-    private static string Rest(in RaftMessage m) => m.Type switch
-    {
-        MessageType.MsgProp => $" [{string.Join(", ", m.Entries.ToArray().Select(What))}]",
-        MessageType.MsgApp => $" after {m.LogTerm}/{m.Index} commit {m.Commit} [{Of(m.Entries)}]",
-        MessageType.MsgAppResp => m.Reject ? $" rejects {m.Index}, hint {m.LogTerm}/{m.RejectHint}" : $" has {m.Index}",
-        MessageType.MsgVote or MessageType.MsgPreVote =>
-            $" last {m.LogTerm}/{m.Index}{(m.Context.IsEmpty ? "" : $" ({Encoding.UTF8.GetString(m.Context.Span)})")}",
-        MessageType.MsgVoteResp or MessageType.MsgPreVoteResp =>
-            !m.Reject ? " granted" : m.Commit == 0 ? " rejected" : $" rejected, committed {m.LogTerm}/{m.Commit}",
-        MessageType.MsgSnap => $" of {m.Snapshot}",
-        MessageType.MsgHeartbeat => $" commit {m.Commit}{Round(m)}",
-        MessageType.MsgHeartbeatResp => Round(m),
-        MessageType.MsgReadIndex => $" {Encoding.UTF8.GetString(m.Entries.Span[0].Data.Span)}",
-        MessageType.MsgReadIndexResp => $" {Encoding.UTF8.GetString(m.Entries.Span[0].Data.Span)} at {m.Index}",
-        _ => "",
-    };
+    private static string Rest(in RaftMessage m) =>
+        m.Type switch
+        {
+            MessageType.MsgProp => $" [{string.Join(", ", m.Entries.ToArray().Select(What))}]",
+            MessageType.MsgApp => $" after {m.LogTerm}/{m.Index} commit {m.Commit} [{Of(m.Entries)}]",
+            MessageType.MsgAppResp => m.Reject ? $" rejects {m.Index}, hint {m.LogTerm}/{m.RejectHint}" : $" has {m.Index}",
+            MessageType.MsgVote or MessageType.MsgPreVote =>
+                $" last {m.LogTerm}/{m.Index}{(m.Context.IsEmpty ? "" : $" ({Encoding.UTF8.GetString(m.Context.Span)})")}",
+            MessageType.MsgVoteResp or MessageType.MsgPreVoteResp => !m.Reject ? " granted"
+            : m.Commit == 0 ? " rejected"
+            : $" rejected, committed {m.LogTerm}/{m.Commit}",
+            MessageType.MsgSnap => $" of {m.Snapshot}",
+            MessageType.MsgHeartbeat => $" commit {m.Commit}{Round(m)}",
+            MessageType.MsgHeartbeatResp => Round(m),
+            MessageType.MsgReadIndex => $" {Encoding.UTF8.GetString(m.Entries.Span[0].Data.Span)}",
+            MessageType.MsgReadIndexResp => $" {Encoding.UTF8.GetString(m.Entries.Span[0].Data.Span)} at {m.Index}",
+            _ => "",
+        };
 
-    private static string Round(in RaftMessage m) => m.Context.IsEmpty ? "" : $" round {BinaryPrimitives.ReadUInt64BigEndian(m.Context.Span)}";
+    private static string Round(in RaftMessage m) =>
+        m.Context.IsEmpty ? "" : $" round {BinaryPrimitives.ReadUInt64BigEndian(m.Context.Span)}";
 }

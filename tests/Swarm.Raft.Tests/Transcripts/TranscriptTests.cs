@@ -51,6 +51,11 @@ public sealed class TranscriptTests
             at = Path.GetDirectoryName(at);
         }
 
-        return Path.Combine(at ?? throw new InvalidOperationException("there is no Swarm.sln above the tests."), "tests", "Swarm.Raft.Tests", "Transcripts");
+        return Path.Combine(
+            at ?? throw new InvalidOperationException("there is no Swarm.sln above the tests."),
+            "tests",
+            "Swarm.Raft.Tests",
+            "Transcripts"
+        );
     }
 }

@@ -11,92 +11,112 @@ public sealed class RaftMessageCodecTests
     private static readonly Gen<ulong[]> Ids = Gen.ULong[1, ulong.MaxValue].Array[0, 5];
     private static readonly Gen<ulong> Number = Gen.OneOf(Gen.ULong, Gen.ULong[0, 3]);
 
-    private static readonly Gen<SnapshotMetadata?> Snapshot = Gen.Select(Gen.Bool, Number, Number, Gen.Select(Ids, Ids, Ids, Ids), Gen.Bool).Select(
-        static (has, index, term, ids, auto) =>
-            has ? new SnapshotMetadata(index, term, new ConfState(ids.Item1, ids.Item2, ids.Item3, ids.Item4, auto)) : null);
+    private static readonly Gen<SnapshotMetadata?> Snapshot = Gen.Select(Gen.Bool, Number, Number, Gen.Select(Ids, Ids, Ids, Ids), Gen.Bool)
+        .Select(
+            static (has, index, term, ids, auto) =>
+                has ? new SnapshotMetadata(index, term, new ConfState(ids.Item1, ids.Item2, ids.Item3, ids.Item4, auto)) : null
+        );
 
-    private static readonly Gen<LogEntry> Entry =
-        Gen.Select(Number, Number, Data, Gen.Enum<EntryType>()).Select(static (term, index, data, type) => new LogEntry(term, index, data, type));
+    private static readonly Gen<LogEntry> Entry = Gen.Select(Number, Number, Data, Gen.Enum<EntryType>())
+        .Select(static (term, index, data, type) => new LogEntry(term, index, data, type));
 
     private static readonly Gen<RaftMessage> Message = Gen.Select(
-        Gen.Select(Gen.Enum<MessageType>(), Number, Number, Number, Gen.Bool),
-        Gen.Select(Number, Number, Number, Number),
-        Gen.Select(Entry.Array[0, 5], Data, Snapshot)).Select(static (who, what, more) => new RaftMessage
-        {
-            Type = who.Item1,
-            To = who.Item2,
-            From = who.Item3,
-            Term = who.Item4,
-            Reject = who.Item5,
-            LogTerm = what.Item1,
-            Index = what.Item2,
-            Commit = what.Item3,
-            RejectHint = what.Item4,
-            Entries = more.Item1,
-            Context = more.Item2,
-            Snapshot = more.Item3,
-        });
+            Gen.Select(Gen.Enum<MessageType>(), Number, Number, Number, Gen.Bool),
+            Gen.Select(Number, Number, Number, Number),
+            Gen.Select(Entry.Array[0, 5], Data, Snapshot)
+        )
+        .Select(
+            static (who, what, more) =>
+                new RaftMessage
+                {
+                    Type = who.Item1,
+                    To = who.Item2,
+                    From = who.Item3,
+                    Term = who.Item4,
+                    Reject = who.Item5,
+                    LogTerm = what.Item1,
+                    Index = what.Item2,
+                    Commit = what.Item3,
+                    RejectHint = what.Item4,
+                    Entries = more.Item1,
+                    Context = more.Item2,
+                    Snapshot = more.Item3,
+                }
+        );
 
     [Fact]
-    public void Message_WithAnyFields_IsTheSameAfterDecoding() => Message.Sample(
-        static message =>
-        {
-            byte[] encoded = Encode(message);
-
-            RaftMessage decoded = RaftMessageCodec.Decode(encoded);
-
-            Assert.Equal(RaftMessageCodec.GetSize(message), encoded.Length);
-            Assert.Equal(RaftMessageCodec.Version, encoded[0]);
-            Assert.Equal(message.ToString(), decoded.ToString());
-            Assert.Equal(
-                (message.Type, message.To, message.From, message.Term, message.Reject, message.LogTerm, message.Index, message.Commit),
-                (decoded.Type, decoded.To, decoded.From, decoded.Term, decoded.Reject, decoded.LogTerm, decoded.Index, decoded.Commit));
-            Assert.Equal(
-                (message.RejectHint, message.Snapshot?.Index, message.Snapshot?.Term, message.Snapshot?.Configuration),
-                (decoded.RejectHint, decoded.Snapshot?.Index, decoded.Snapshot?.Term, decoded.Snapshot?.Configuration));
-            Assert.Equal(message.Context.ToArray(), decoded.Context.ToArray());
-            Assert.Equal(message.Entries.ToArray().Select(Describe), decoded.Entries.ToArray().Select(Describe));
-        },
-        iter: 3_000);
-
-    [Fact]
-    public void Data_Truncated_IsAFormatException() => Message.Sample(
-        static message =>
-        {
-            byte[] encoded = Encode(message);
-            for (int length = 0; length < encoded.Length; length++)
+    public void Message_WithAnyFields_IsTheSameAfterDecoding() =>
+        Message.Sample(
+            static message =>
             {
-                Assert.Throws<FormatException>(() => RaftMessageCodec.Decode(encoded.AsMemory(0, length)));
-            }
+                byte[] encoded = Encode(message);
 
-            Assert.Throws<FormatException>(() => RaftMessageCodec.Decode((byte[])[.. encoded, 0]));
-        },
-        iter: 20);
+                RaftMessage decoded = RaftMessageCodec.Decode(encoded);
+
+                Assert.Equal(RaftMessageCodec.GetSize(message), encoded.Length);
+                Assert.Equal(RaftMessageCodec.Version, encoded[0]);
+                Assert.Equal(message.ToString(), decoded.ToString());
+                Assert.Equal(
+                    (message.Type, message.To, message.From, message.Term, message.Reject, message.LogTerm, message.Index, message.Commit),
+                    (decoded.Type, decoded.To, decoded.From, decoded.Term, decoded.Reject, decoded.LogTerm, decoded.Index, decoded.Commit)
+                );
+                Assert.Equal(
+                    (message.RejectHint, message.Snapshot?.Index, message.Snapshot?.Term, message.Snapshot?.Configuration),
+                    (decoded.RejectHint, decoded.Snapshot?.Index, decoded.Snapshot?.Term, decoded.Snapshot?.Configuration)
+                );
+                Assert.Equal(message.Context.ToArray(), decoded.Context.ToArray());
+                Assert.Equal(message.Entries.ToArray().Select(Describe), decoded.Entries.ToArray().Select(Describe));
+            },
+            iter: 3_000
+        );
 
     [Fact]
-    public void Data_Changed_IsAMessageOrAFormatException() => Gen.Select(Message, Gen.Select(Gen.Int[0, 10_000], Gen.Byte).Array[1, 4]).Sample(
-        static (message, changes) =>
-        {
-            byte[] encoded = Encode(message);
-            foreach ((int at, byte value) in changes)
+    public void Data_Truncated_IsAFormatException() =>
+        Message.Sample(
+            static message =>
             {
-                encoded[at % encoded.Length] = value;
-            }
+                byte[] encoded = Encode(message);
+                for (int length = 0; length < encoded.Length; length++)
+                {
+                    Assert.Throws<FormatException>(() => RaftMessageCodec.Decode(encoded.AsMemory(0, length)));
+                }
 
-            DecodeHostile(encoded);
-        },
-        iter: 5_000);
+                Assert.Throws<FormatException>(() => RaftMessageCodec.Decode((byte[])[.. encoded, 0]));
+            },
+            iter: 20
+        );
 
     [Fact]
-    public void Data_OfRandomBytes_IsAMessageOrAFormatException() => Gen.Byte.Array[0, 300].Sample(
-        static bytes => DecodeHostile([RaftMessageCodec.Version, (byte)MessageType.MsgApp, 0, .. bytes]), iter: 5_000);
+    public void Data_Changed_IsAMessageOrAFormatException() =>
+        Gen.Select(Message, Gen.Select(Gen.Int[0, 10_000], Gen.Byte).Array[1, 4])
+            .Sample(
+                static (message, changes) =>
+                {
+                    byte[] encoded = Encode(message);
+                    foreach ((int at, byte value) in changes)
+                    {
+                        encoded[at % encoded.Length] = value;
+                    }
+
+                    DecodeHostile(encoded);
+                },
+                iter: 5_000
+            );
+
+    [Fact]
+    public void Data_OfRandomBytes_IsAMessageOrAFormatException() =>
+        Gen
+            .Byte.Array[0, 300]
+            .Sample(static bytes => DecodeHostile([RaftMessageCodec.Version, (byte)MessageType.MsgApp, 0, .. bytes]), iter: 5_000);
 
     [Fact]
     public void Data_WithTheSmallestEntriesAndManyMembers_NeedsLessThanTwiceItsSize()
     {
         byte[] entries = Encode(new RaftMessage { Type = MessageType.MsgApp, Entries = new LogEntry[10_000] });
         ulong[] ids = [.. Enumerable.Range(1, 10_000).Select(static i => (ulong)i)];
-        byte[] members = Encode(new RaftMessage { Type = MessageType.MsgSnap, Snapshot = new SnapshotMetadata(1, 1, new ConfState(ids, ids, ids, ids)) });
+        byte[] members = Encode(
+            new RaftMessage { Type = MessageType.MsgSnap, Snapshot = new SnapshotMetadata(1, 1, new ConfState(ids, ids, ids, ids)) }
+        );
 
         foreach (byte[] encoded in (byte[][])[entries, members])
         {

@@ -16,7 +16,12 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
     private TcpMember(ulong id, RaftInitialState initial, TcpRaftTransportOptions options)
     {
         Transport = new TcpRaftTransport(options with { OnProblem = AddProblem }, () => _addresses);
-        var settings = new RaftNodeOptions { Core = new RaftOptions { Id = id, Seed = id }, SnapshotEntries = 20, KeepEntries = 2 };
+        var settings = new RaftNodeOptions
+        {
+            Core = new RaftOptions { Id = id, Seed = id },
+            SnapshotEntries = 20,
+            KeepEntries = 2,
+        };
         Node = new RaftNode(settings, initial, MemoryStorage.Of(initial), this, Transport, this);
         Transport.Start(Node);
         Node.Start();
@@ -43,14 +48,23 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
 
     /// <summary>Creates options for a member on a free port.</summary>
     public static TcpRaftTransportOptions Options(ulong id, string group = "test") =>
-        new() { Group = group, Id = id, Listen = $"127.0.0.1:{TestPorts.Take()}" };
+        new()
+        {
+            Group = group,
+            Id = id,
+            Listen = $"127.0.0.1:{TestPorts.Take()}",
+        };
 
     /// <summary>Starts the first members of a group.</summary>
     public static TcpMember[] StartGroup(params TcpRaftTransportOptions[] options) => [.. options.Select(o => StartOne(o, options))];
 
     /// <summary>Starts one of the first members of a group.</summary>
-    public static TcpMember StartOne(TcpRaftTransportOptions own, params TcpRaftTransportOptions[] all) => new(
-        own.Id, RaftInitialState.Bootstrap([.. all.Select(o => RaftAddresses.CreateChange(ConfChangeType.AddNode, o.Id, o.Listen!))]), own);
+    public static TcpMember StartOne(TcpRaftTransportOptions own, params TcpRaftTransportOptions[] all) =>
+        new(
+            own.Id,
+            RaftInitialState.Bootstrap([.. all.Select(o => RaftAddresses.CreateChange(ConfChangeType.AddNode, o.Id, o.Listen!))]),
+            own
+        );
 
     /// <summary>Starts a member that another member adds later.</summary>
     public static TcpMember Join(TcpRaftTransportOptions options) => new(options.Id, new RaftInitialState(), options);

@@ -12,7 +12,9 @@ public sealed class TcpRaftTransportTests
     public async Task Group_LosesItsLeader_Continues_AndANewMemberGetsASnapshot()
     {
         TcpMember[] members = TcpMember.StartGroup(TcpMember.Options(1), TcpMember.Options(2), TcpMember.Options(3));
-        await using TcpMember a = members[0], b = members[1], c = members[2];
+        await using TcpMember a = members[0],
+            b = members[1],
+            c = members[2];
         TcpMember leader = await GetLeaderAsync(members);
         await leader.ProposeAsync("first");
         await Task.WhenAll(members.Select(m => m.UntilAsync(() => m.Said is ["first"])));
@@ -27,7 +29,9 @@ public sealed class TcpRaftTransportTests
 
         TcpRaftTransportOptions options = TcpMember.Options(4);
         await using TcpMember added = TcpMember.Join(options);
-        await leader.Node.ChangeMembersAsync(RaftAddresses.CreateChange(ConfChangeType.AddNode, 4, options.Listen!)).WaitAsync(TestLimits.Hang);
+        await leader
+            .Node.ChangeMembersAsync(RaftAddresses.CreateChange(ConfChangeType.AddNode, 4, options.Listen!))
+            .WaitAsync(TestLimits.Hang);
         await added.UntilAsync(() => added.Said.Length == 51);
 
         Assert.True(added.Restored > 0);
@@ -37,16 +41,22 @@ public sealed class TcpRaftTransportTests
     [Fact]
     public async Task Connection_FromAnotherGroupOrMember_IsRejectedOnBothSidesWithTheReason()
     {
-        TcpRaftTransportOptions one = TcpMember.Options(1), two = TcpMember.Options(2, "other"), three = TcpMember.Options(3);
-        await using TcpMember first = TcpMember.Join(one), other = TcpMember.Join(two), wrong = TcpMember.Join(three);
+        TcpRaftTransportOptions one = TcpMember.Options(1),
+            two = TcpMember.Options(2, "other"),
+            three = TcpMember.Options(3);
+        await using TcpMember first = TcpMember.Join(one),
+            other = TcpMember.Join(two),
+            wrong = TcpMember.Join(three);
 
         // Member 1 expects member 2 of its own group, and member 4, on the ports of two other programs.
         TcpRaftTransportOptions nine = TcpMember.Options(9);
         await using TcpMember caller = TcpMember.StartOne(nine, nine, two, three with { Id = 4 });
         await caller.UntilAsync(() => caller.Problems.Count(p => p.Contains("rejected the connection", StringComparison.Ordinal)) == 2);
 
-        Assert.Contains(caller.Problems, p => p.Contains($"{two.Listen}", StringComparison.Ordinal)
-            && p.Contains("this is a member of the group 'other', not of 'test'", StringComparison.Ordinal));
+        Assert.Contains(caller.Problems, p =>
+            p.Contains($"{two.Listen}", StringComparison.Ordinal)
+            && p.Contains("this is a member of the group 'other', not of 'test'", StringComparison.Ordinal)
+        );
         Assert.Contains(caller.Problems, p => p.Contains("this is member 3, but member 9 expects member 4 here", StringComparison.Ordinal));
         await other.UntilAsync(() => other.Problems.Any(p => p.Contains("not of 'test'", StringComparison.Ordinal)));
     }
@@ -89,7 +99,8 @@ public sealed class TcpRaftTransportTests
             },
         };
         TcpMember[] members = TcpMember.StartGroup(TcpMember.Options(1), two);
-        await using TcpMember a = members[0], b = members[1];
+        await using TcpMember a = members[0],
+            b = members[1];
         await a.UntilAsync(() => a.Node.Members.Voters.Count == 2);
 
         for (int size = 100_000; size > 1; size /= 7)
@@ -102,7 +113,9 @@ public sealed class TcpRaftTransportTests
         await b.DisposeAsync();
 
         Assert.Equal(RaftErrorCode.OutcomeUnknown, (await Assert.ThrowsAsync<RaftException>(() => lost.WaitAsync(TestLimits.Hang))).Code);
-        IOException unreachable = await Assert.ThrowsAsync<IOException>(() => a.Transport.RequestAsync(2, new byte[1]).WaitAsync(TestLimits.Hang));
+        IOException unreachable = await Assert.ThrowsAsync<IOException>(() =>
+            a.Transport.RequestAsync(2, new byte[1]).WaitAsync(TestLimits.Hang)
+        );
         Assert.Contains(two.Listen!, unreachable.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<IOException>(() => a.Transport.RequestAsync(7, new byte[1]).WaitAsync(TestLimits.Hang));
     }
@@ -113,10 +126,17 @@ public sealed class TcpRaftTransportTests
         using var authority = new TestAuthority("authority");
         using var stranger = new TestAuthority("authority");
         TcpRaftTransportOptions Secure(ulong id, TestAuthority issuer) =>
-            TcpMember.Options(id) with { Authority = issuer.Certificate, Certificate = issuer.Issue($"member-{id}") };
+            TcpMember.Options(id) with
+            {
+                Authority = issuer.Certificate,
+                Certificate = issuer.Issue($"member-{id}"),
+            };
         TcpRaftTransportOptions[] options = [Secure(1, authority), Secure(2, authority), Secure(3, stranger), TcpMember.Options(4)];
         TcpMember[] members = TcpMember.StartGroup(options);
-        await using TcpMember a = members[0], b = members[1], c = members[2], d = members[3];
+        await using TcpMember a = members[0],
+            b = members[1],
+            c = members[2],
+            d = members[3];
 
         // Two of four members are no majority, so nothing can be committed. But they can exchange requests.
         await Task.WhenAll(members.Select(m => m.UntilAsync(() => m.Node.Members.Voters.Count == 4)));
@@ -127,7 +147,8 @@ public sealed class TcpRaftTransportTests
 
         TcpRaftTransportOptions[] trusted = [Secure(1, authority), Secure(2, authority)];
         TcpMember[] pair = TcpMember.StartGroup(trusted);
-        await using TcpMember e = pair[0], f = pair[1];
+        await using TcpMember e = pair[0],
+            f = pair[1];
         await (await GetLeaderAsync(pair)).ProposeAsync("encrypted");
         await f.UntilAsync(() => f.Said is ["encrypted"]);
     }
@@ -139,18 +160,31 @@ public sealed class TcpRaftTransportTests
     [InlineData("Address", "g", "0.0.0.0:1", "here")]
     public void Options_ThatAreWrong_NameTheOption(string name, string group, string listen, string? address)
     {
-        var options = new TcpRaftTransportOptions { Group = group, Id = 1, Listen = listen, Address = address };
+        var options = new TcpRaftTransportOptions
+        {
+            Group = group,
+            Id = 1,
+            Listen = listen,
+            Address = address,
+        };
 
-        Assert.Contains($"{nameof(TcpRaftTransportOptions)}.{name}", Assert.Throws<ArgumentException>(options.Validate).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"{nameof(TcpRaftTransportOptions)}.{name}",
+            Assert.Throws<ArgumentException>(options.Validate).Message,
+            StringComparison.Ordinal
+        );
     }
 
     private static async Task<TcpMember> GetLeaderAsync(params TcpMember[] members)
     {
-        Task<TcpMember>[] elected = [.. members.Select(async m =>
-        {
-            await m.UntilAsync(() => m.Node.LeadingTerm != 0);
-            return m;
-        })];
+        Task<TcpMember>[] elected =
+        [
+            .. members.Select(async m =>
+            {
+                await m.UntilAsync(() => m.Node.LeadingTerm != 0);
+                return m;
+            }),
+        ];
         return await await Task.WhenAny(elected);
     }
 }

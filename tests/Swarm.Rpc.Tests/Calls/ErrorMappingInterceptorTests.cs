@@ -15,8 +15,11 @@ public sealed class ErrorMappingInterceptorTests
         var mapping = new ErrorMappingInterceptor(_notes);
         var context = new TestCallContext(CancellationToken.None);
 
-        RpcException error = await Assert.ThrowsAsync<RpcException>(() => mapping.DuplexStreamingServerHandler<string, string>(
-            new BrokenStream(), null!, context, async (requests, _, _) => await requests.MoveNext(CancellationToken.None)));
+        RpcException error = await Assert.ThrowsAsync<RpcException>(() =>
+            mapping.DuplexStreamingServerHandler<string, string>(new BrokenStream(), null!, context, async (requests, _, _) =>
+                await requests.MoveNext(CancellationToken.None)
+            )
+        );
 
         Assert.Equal(StatusCode.Cancelled, error.StatusCode);
         Assert.Empty(_notes.Lines);
@@ -28,8 +31,9 @@ public sealed class ErrorMappingInterceptorTests
         var mapping = new ErrorMappingInterceptor(_notes);
         var context = new TestCallContext(CancellationToken.None);
 
-        RpcException error = await Assert.ThrowsAsync<RpcException>(() => mapping.UnaryServerHandler<string, string>(
-            "", context, static (_, _) => throw new IOException("the secret of the disk")));
+        RpcException error = await Assert.ThrowsAsync<RpcException>(() =>
+            mapping.UnaryServerHandler<string, string>("", context, static (_, _) => throw new IOException("the secret of the disk"))
+        );
 
         Assert.Equal(StatusCode.Internal, error.StatusCode);
         Assert.DoesNotContain("secret", error.Status.Detail, StringComparison.Ordinal);
@@ -44,11 +48,15 @@ public sealed class ErrorMappingInterceptorTests
         Task<bool>? reading = null;
 
         Task call = new ErrorMappingInterceptor(_notes).DuplexStreamingServerHandler<string, string>(
-            requests, null!, new TestCallContext(CancellationToken.None), (stream, _, _) =>
+            requests,
+            null!,
+            new TestCallContext(CancellationToken.None),
+            (stream, _, _) =>
             {
                 reading = stream.MoveNext(CancellationToken.None);
                 return Task.CompletedTask;
-            });
+            }
+        );
 
         await requests.Cancelled.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.False(call.IsCompleted);
@@ -64,14 +72,18 @@ public sealed class ErrorMappingInterceptorTests
         using var stop = new CancellationTokenSource();
 
         await new ErrorMappingInterceptor(_notes).DuplexStreamingServerHandler<string, string>(
-            requests, null!, new TestCallContext(CancellationToken.None), async (stream, _, _) =>
+            requests,
+            null!,
+            new TestCallContext(CancellationToken.None),
+            async (stream, _, _) =>
             {
                 Task<bool> reading = stream.MoveNext(stop.Token);
                 await stop.CancelAsync();
                 await requests.Cancelled.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
                 requests.Next.SetCanceled(stop.Token);
                 await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading);
-            });
+            }
+        );
     }
 
     /// <summary>A task of the service can still try to read after the end of the call.</summary>
@@ -81,11 +93,15 @@ public sealed class ErrorMappingInterceptorTests
         IAsyncStreamReader<string>? requests = null;
 
         await new ErrorMappingInterceptor(_notes).DuplexStreamingServerHandler<string, string>(
-            new SlowStream(), null!, new TestCallContext(CancellationToken.None), (stream, _, _) =>
+            new SlowStream(),
+            null!,
+            new TestCallContext(CancellationToken.None),
+            (stream, _, _) =>
             {
                 requests = stream;
                 return Task.CompletedTask;
-            });
+            }
+        );
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => requests!.MoveNext(CancellationToken.None));
     }
@@ -96,11 +112,15 @@ public sealed class ErrorMappingInterceptorTests
         var requests = new SlowStream();
 
         Task call = new ErrorMappingInterceptor(_notes).DuplexStreamingServerHandler<string, string>(
-            requests, null!, new TestCallContext(CancellationToken.None), async (stream, _, _) =>
+            requests,
+            null!,
+            new TestCallContext(CancellationToken.None),
+            async (stream, _, _) =>
             {
                 _ = stream.MoveNext(CancellationToken.None);
                 await Assert.ThrowsAsync<InvalidOperationException>(() => stream.MoveNext(CancellationToken.None));
-            });
+            }
+        );
 
         await requests.Cancelled.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.False(call.IsCompleted);
@@ -117,12 +137,16 @@ public sealed class ErrorMappingInterceptorTests
         Task? writing = null;
 
         Task call = new ErrorMappingInterceptor(_notes).DuplexStreamingServerHandler<string, string>(
-            new SlowStream(), responses, new TestCallContext(CancellationToken.None), (_, stream, _) =>
+            new SlowStream(),
+            responses,
+            new TestCallContext(CancellationToken.None),
+            (_, stream, _) =>
             {
                 writer = stream;
                 writing = stream.WriteAsync("first");
                 return Task.CompletedTask;
-            });
+            }
+        );
 
         await responses.Cancelled.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.False(call.IsCompleted);
@@ -141,15 +165,21 @@ public sealed class ErrorMappingInterceptorTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Add(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Lines.Add(formatter(state, exception));
     }
 
     private sealed class BrokenStream : IAsyncStreamReader<string>
     {
         public string Current => "";
 
-        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromException<bool>(new IOException("The client reset the request stream."));
+        public Task<bool> MoveNext(CancellationToken cancellationToken) =>
+            Task.FromException<bool>(new IOException("The client reset the request stream."));
     }
 
     /// <summary>A stream without a request. A cancelled read ends only when the test ends it.</summary>

@@ -14,14 +14,20 @@ public sealed class InMemoryCallTests
         var net = new TestNetwork();
         net.Listen();
         IRpcConnection connection = net.Connect();
-        (string answer, string? header, string? trailer) = Done(net.Run(async () =>
-        {
-            using AsyncUnaryCall<string> call = connection.Invoker.AsyncUnaryCall(
-                TestNetwork.Unary, null, new CallOptions([new Metadata.Entry("question", "42")]), "headers");
-            Metadata headers = await call.ResponseHeadersAsync;
-            string response = await call.ResponseAsync;
-            return (response, headers.GetValue("answer"), call.GetTrailers().GetValue("seen"));
-        }));
+        (string answer, string? header, string? trailer) = Done(
+            net.Run(async () =>
+            {
+                using AsyncUnaryCall<string> call = connection.Invoker.AsyncUnaryCall(
+                    TestNetwork.Unary,
+                    null,
+                    new CallOptions([new Metadata.Entry("question", "42")]),
+                    "headers"
+                );
+                Metadata headers = await call.ResponseHeadersAsync;
+                string response = await call.ResponseAsync;
+                return (response, headers.GetValue("answer"), call.GetTrailers().GetValue("seen"));
+            })
+        );
         Assert.Equal(("headers!", "42", "yes"), (answer, header, trailer));
         Assert.Equal(["headers from Manager m2 False"], net.Seen);
     }
@@ -47,17 +53,19 @@ public sealed class InMemoryCallTests
     {
         var net = new TestNetwork();
         net.Listen();
-        string answer = Done(net.Run(async () =>
-        {
-            using var call = net.Connect().Invoker.AsyncClientStreamingCall(TestNetwork.Client, null, default);
-            for (int i = 0; i < 100; i++)
+        string answer = Done(
+            net.Run(async () =>
             {
-                await call.RequestStream.WriteAsync($"{i}");
-            }
+                using var call = net.Connect().Invoker.AsyncClientStreamingCall(TestNetwork.Client, null, default);
+                for (int i = 0; i < 100; i++)
+                {
+                    await call.RequestStream.WriteAsync($"{i}");
+                }
 
-            await call.RequestStream.CompleteAsync();
-            return await call.ResponseAsync;
-        }));
+                await call.RequestStream.CompleteAsync();
+                return await call.ResponseAsync;
+            })
+        );
         Assert.Equal(string.Join(',', Enumerable.Range(0, 100)), answer);
     }
 
@@ -67,24 +75,28 @@ public sealed class InMemoryCallTests
         var net = new TestNetwork(set: o => o.WindowMessages = 4);
         net.Listen();
         AsyncServerStreamingCall<string> call = null!;
-        Done(net.Run(() =>
-        {
-            call = net.Connect().Invoker.AsyncServerStreamingCall(TestNetwork.Server, null, default, "10");
-            return Task.FromResult(0);
-        }));
+        Done(
+            net.Run(() =>
+            {
+                call = net.Connect().Invoker.AsyncServerStreamingCall(TestNetwork.Server, null, default, "10");
+                return Task.FromResult(0);
+            })
+        );
         Assert.Equal(4, net.Seen.Count);
         Assert.True(Done(net.Run(() => call.ResponseStream.MoveNext(default))));
         Assert.Equal(5, net.Seen.Count);
-        int read = Done(net.Run(async () =>
-        {
-            int count = 1;
-            while (await call.ResponseStream.MoveNext(default))
+        int read = Done(
+            net.Run(async () =>
             {
-                Assert.Equal($"{count++}", call.ResponseStream.Current);
-            }
+                int count = 1;
+                while (await call.ResponseStream.MoveNext(default))
+                {
+                    Assert.Equal($"{count++}", call.ResponseStream.Current);
+                }
 
-            return count;
-        }));
+                return count;
+            })
+        );
         Assert.Equal(10, read);
         Assert.Equal(StatusCode.OK, call.GetStatus().StatusCode);
     }
@@ -94,21 +106,23 @@ public sealed class InMemoryCallTests
     {
         var net = new TestNetwork();
         net.Listen();
-        string all = Done(net.Run(async () =>
-        {
-            using var call = net.Connect().Invoker.AsyncDuplexStreamingCall(TestNetwork.Duplex, null, default);
-            string text = "";
-            foreach (string word in new[] { "a", "b", "c" })
+        string all = Done(
+            net.Run(async () =>
             {
-                await call.RequestStream.WriteAsync(word);
-                Assert.True(await call.ResponseStream.MoveNext(default));
-                text += call.ResponseStream.Current;
-            }
+                using var call = net.Connect().Invoker.AsyncDuplexStreamingCall(TestNetwork.Duplex, null, default);
+                string text = "";
+                foreach (string word in new[] { "a", "b", "c" })
+                {
+                    await call.RequestStream.WriteAsync(word);
+                    Assert.True(await call.ResponseStream.MoveNext(default));
+                    text += call.ResponseStream.Current;
+                }
 
-            await call.RequestStream.CompleteAsync();
-            Assert.False(await call.ResponseStream.MoveNext(default));
-            return text;
-        }));
+                await call.RequestStream.CompleteAsync();
+                Assert.False(await call.ResponseStream.MoveNext(default));
+                return text;
+            })
+        );
         Assert.Equal("ABC", all);
     }
 
@@ -142,9 +156,17 @@ public sealed class InMemoryCallTests
     {
         var net = new TestNetwork();
         net.Listen();
-        var other = new Method<string, string>(MethodType.Unary, "Test", "Nothing", TestNetwork.Unary.RequestMarshaller, TestNetwork.Unary.ResponseMarshaller);
-        Assert.Equal(StatusCode.Unimplemented, Failed(net.Run(async () =>
-            await net.Connect().Invoker.AsyncUnaryCall(other, null, default, "x"))).StatusCode);
+        var other = new Method<string, string>(
+            MethodType.Unary,
+            "Test",
+            "Nothing",
+            TestNetwork.Unary.RequestMarshaller,
+            TestNetwork.Unary.ResponseMarshaller
+        );
+        Assert.Equal(
+            StatusCode.Unimplemented,
+            Failed(net.Run(async () => await net.Connect().Invoker.AsyncUnaryCall(other, null, default, "x"))).StatusCode
+        );
     }
 
     [Fact]

@@ -43,8 +43,10 @@ public sealed class InMemoryCancellationTests
     {
         var net = new TestNetwork();
         net.Listen();
-        Assert.Equal(StatusCode.Cancelled, Failed(net.Run(() => Call(net.Connect(), "x", new CallOptions(
-            cancellationToken: new CancellationToken(true))))).StatusCode);
+        Assert.Equal(
+            StatusCode.Cancelled,
+            Failed(net.Run(() => Call(net.Connect(), "x", new CallOptions(cancellationToken: new CancellationToken(true))))).StatusCode
+        );
         Assert.Empty(net.Seen);
     }
 
@@ -54,12 +56,14 @@ public sealed class InMemoryCancellationTests
         var net = new TestNetwork();
         net.Listen();
         AsyncDuplexStreamingCall<string, string> call = null!;
-        Done(net.Run(async () =>
-        {
-            call = net.Connect().Invoker.AsyncDuplexStreamingCall(TestNetwork.Duplex, null, default);
-            await call.RequestStream.WriteAsync("a");
-            return await call.ResponseStream.MoveNext(default);
-        }));
+        Done(
+            net.Run(async () =>
+            {
+                call = net.Connect().Invoker.AsyncDuplexStreamingCall(TestNetwork.Duplex, null, default);
+                await call.RequestStream.WriteAsync("a");
+                return await call.ResponseStream.MoveNext(default);
+            })
+        );
         call.Dispose();
         net.Drain();
         Assert.Equal(["cancelled", "reader ended"], net.Seen);
@@ -71,7 +75,9 @@ public sealed class InMemoryCancellationTests
     {
         var net = new TestNetwork();
         net.Listen();
-        Task<string> answer = net.Run(() => Call(net.Connect(), "wait", new CallOptions(deadline: net.Clock.GetUtcNow().UtcDateTime + (5 * Second))));
+        Task<string> answer = net.Run(() =>
+            Call(net.Connect(), "wait", new CallOptions(deadline: net.Clock.GetUtcNow().UtcDateTime + (5 * Second)))
+        );
         net.Advance(4 * Second);
         Assert.False(answer.IsCompleted);
         net.Advance(Second);
@@ -87,7 +93,9 @@ public sealed class InMemoryCancellationTests
         net.Listen();
         IRpcConnection connection = net.Connect();
         Done(net.Run(() => Call(connection, "first")));
-        Task<string> answer = net.Run(() => Call(connection, "wait", new CallOptions(deadline: net.Clock.GetUtcNow().UtcDateTime + (5 * Second))));
+        Task<string> answer = net.Run(() =>
+            Call(connection, "wait", new CallOptions(deadline: net.Clock.GetUtcNow().UtcDateTime + (5 * Second)))
+        );
         policy.Decision = (_, _) => LinkDecision.Drop();
         net.Advance(5 * Second);
         Assert.Equal(StatusCode.DeadlineExceeded, Failed(answer).StatusCode);

@@ -68,7 +68,10 @@ public sealed class InMemoryConnectionTests
         IRpcConnection local = net.ServerHost.CreateConnector(RpcTrust.Unverified).Connect("unix:///run/s", SwarmRoleNames.Manager);
         Done(net.Run(() => Call(local, "x")));
         Assert.Equal(["x from Manager m1 True"], net.Seen);
-        Assert.Equal(StatusCode.Unavailable, Failed(net.Run(() => Call(net.Connect(RpcTrust.Unverified, "unix:///run/s"), "x"))).StatusCode);
+        Assert.Equal(
+            StatusCode.Unavailable,
+            Failed(net.Run(() => Call(net.Connect(RpcTrust.Unverified, "unix:///run/s"), "x"))).StatusCode
+        );
     }
 
     [Fact]
@@ -76,10 +79,17 @@ public sealed class InMemoryConnectionTests
     {
         var net = new TestNetwork();
         net.Listen();
-        NodeCredentials foreign = ClusterCa.Create(net.Issuer, net.Clock.GetUtcNow())
+        NodeCredentials foreign = ClusterCa
+            .Create(net.Issuer, net.Clock.GetUtcNow())
             .IssueCredentials("x", NodeRole.Manager, "c1", TimeSpan.FromDays(1), net.Clock.GetUtcNow());
         RpcTrust Disguised(NodeCredentials c) => RpcTrust.Mutual(new NodeCredentialsSource(c.WithRoot(net.Issuer, net.Ca.CertificatePem)));
-        NodeCredentials expired = net.Ca.IssueCredentials("x", NodeRole.Manager, "c1", TimeSpan.FromHours(1), net.Clock.GetUtcNow().AddDays(-1));
+        NodeCredentials expired = net.Ca.IssueCredentials(
+            "x",
+            NodeRole.Manager,
+            "c1",
+            TimeSpan.FromHours(1),
+            net.Clock.GetUtcNow().AddDays(-1)
+        );
         (RpcTrust Trust, string Name, string Problem)[] rejected =
         [
             (Disguised(foreign), SwarmRoleNames.Manager, "rejected this node's certificate"),

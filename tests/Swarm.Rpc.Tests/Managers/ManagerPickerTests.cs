@@ -26,12 +26,15 @@ public class ManagerPickerTests
     }
 
     [Fact]
-    public void Observe_AnyHistory_StaysWithinTheCap() => Gen.Int.List[1, 50].Sample(weights =>
-    {
-        var picker = new ManagerPicker(new SeededRandom(1));
-        weights.ForEach(w => picker.Observe(A, w));
-        return Math.Abs(Weight(picker, A)) <= ManagerPicker.MaxWeight;
-    });
+    public void Observe_AnyHistory_StaysWithinTheCap() =>
+        Gen
+            .Int.List[1, 50]
+            .Sample(weights =>
+            {
+                var picker = new ManagerPicker(new SeededRandom(1));
+                weights.ForEach(w => picker.Observe(A, w));
+                return Math.Abs(Weight(picker, A)) <= ManagerPicker.MaxWeight;
+            });
 
     [Fact]
     public void Pick_Weights_AreTheChances()
@@ -111,5 +114,9 @@ public class ManagerPickerTests
     private static int Weight(ManagerPicker picker, ManagerPeer peer) => picker.Peers.Single(p => p.Peer == peer).Weight;
 
     private static WeightedPeer Of(ManagerPeer peer, long weight) =>
-        new() { Peer = new Peer { NodeId = peer.NodeId, Addr = peer.Address }, Weight = weight };
+        new()
+        {
+            Peer = new Peer { NodeId = peer.NodeId, Addr = peer.Address },
+            Weight = weight,
+        };
 }

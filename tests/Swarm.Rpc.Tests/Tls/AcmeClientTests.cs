@@ -37,7 +37,8 @@ public sealed class AcmeClientTests : IDisposable
 
         Assert.Equal(
             "the clock of the leader shows 2030-03-01 00:00:00Z, but the clock of the authority 2030-01-01 00:00:00Z. Correct the clocks of the managers",
-            (await order).Error);
+            (await order).Error
+        );
     }
 
     [Fact]
@@ -134,7 +135,9 @@ public sealed class AcmeClientTests : IDisposable
         _authority.Prefixes.Add(_url);
         _authority.Start();
         _time = new NoDelays(DateTimeOffset.Parse(now, System.Globalization.CultureInfo.InvariantCulture));
-        return AcmeClient.OrderAsync(new AcmeSettings(_url, "", ""), AcmeClient.CreateAccountKey(), "shop.example", _time, default).WaitAsync(TestLimits.Hang);
+        return AcmeClient
+            .OrderAsync(new AcmeSettings(_url, "", ""), AcmeClient.CreateAccountKey(), "shop.example", _time, default)
+            .WaitAsync(TestLimits.Hang);
     }
 
     private async Task RespondUntilFinalizeAsync()
@@ -169,7 +172,11 @@ public sealed class AcmeClientTests : IDisposable
     {
         HttpListenerResponse response = await ReceiveAsync();
         (response.StatusCode, response.ContentType) = (status, status < 400 ? "application/json" : "application/problem+json");
-        (response.Headers["Date"], response.Headers["Replay-Nonce"], response.Headers["Retry-After"]) = ("Tue, 01 Jan 2030 00:00:00 GMT", "n", retryAfter);
+        (response.Headers["Date"], response.Headers["Replay-Nonce"], response.Headers["Retry-After"]) = (
+            "Tue, 01 Jan 2030 00:00:00 GMT",
+            "n",
+            retryAfter
+        );
         response.RedirectLocation = _url + "created";
         response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
     }

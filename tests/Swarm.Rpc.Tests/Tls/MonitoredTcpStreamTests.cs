@@ -33,7 +33,7 @@ public sealed class MonitoredTcpStreamTests
         }
 
         byte[] buffer = new byte[1024 * 1024];
-        for (int received = 0; received < Size;)
+        for (int received = 0; received < Size; )
         {
             int count = await peer.ReceiveAsync(buffer, cancellationToken);
             Assert.NotEqual(0, count);

@@ -30,7 +30,9 @@ public sealed class TlsMaterialTests
         }
 
         (X509Certificate2Collection atServer, X509Certificate2Collection atClient) = await ConnectAsync(
-            new TlsMaterial(Issue("manager1", NodeRole.Manager), usePkcs12), new TlsMaterial(Issue("worker1", NodeRole.Worker), usePkcs12));
+            new TlsMaterial(Issue("manager1", NodeRole.Manager), usePkcs12),
+            new TlsMaterial(Issue("worker1", NodeRole.Worker), usePkcs12)
+        );
         Assert.Equal("worker1", CertificateSubject.Read(atServer[0]).CommonName);
         Assert.Equal("manager1", CertificateSubject.Read(atClient[0]).CommonName);
     }
@@ -48,13 +50,18 @@ public sealed class TlsMaterialTests
         var credentials = NodeCredentials.Create(
             OperatingSystemCertificateIssuer.Instance,
             new CertificateKeyPair(
-                ByteString.CopyFromUtf8(plain.Pair.CertificatePem.ToStringUtf8() + cross.ExportCertificatePem() + "\n"), plain.Pair.KeyPem),
-            _ca.CertificatePem);
+                ByteString.CopyFromUtf8(plain.Pair.CertificatePem.ToStringUtf8() + cross.ExportCertificatePem() + "\n"),
+                plain.Pair.KeyPem
+            ),
+            _ca.CertificatePem
+        );
         var material = new TlsMaterial(credentials, OperatingSystem.IsWindows());
         Assert.Equal([cross], material.Context.IntermediateCertificates);
 
         (X509Certificate2Collection atServer, _) = await ConnectAsync(
-            new TlsMaterial(Issue("manager1", NodeRole.Manager), OperatingSystem.IsWindows()), material);
+            new TlsMaterial(Issue("manager1", NodeRole.Manager), OperatingSystem.IsWindows()),
+            material
+        );
         Assert.Contains(cross, atServer);
     }
 
@@ -75,13 +82,16 @@ public sealed class TlsMaterialTests
             X509SignatureGenerator.CreateForECDsa(old),
             DateTimeOffset.UtcNow.AddHours(-1),
             DateTimeOffset.UtcNow.AddDays(1),
-            [7]);
+            [7]
+        );
     }
 
     /// <summary>Connects two sides.</summary>
     /// <returns>The certificates that each side has received. The first is the certificate of the peer.</returns>
     private static async Task<(X509Certificate2Collection AtServer, X509Certificate2Collection AtClient)> ConnectAsync(
-        TlsMaterial server, TlsMaterial client)
+        TlsMaterial server,
+        TlsMaterial client
+    )
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -101,7 +111,8 @@ public sealed class TlsMaterialTests
                     ClientCertificateRequired = true,
                     RemoteCertificateValidationCallback = (_, certificate, chain, _) => Collect(atServer, certificate, chain),
                 },
-                cancellationToken),
+                cancellationToken
+            ),
             clientSide.AuthenticateAsClientAsync(
                 new SslClientAuthenticationOptions
                 {
@@ -109,7 +120,9 @@ public sealed class TlsMaterialTests
                     ClientCertificateContext = client.Context,
                     RemoteCertificateValidationCallback = (_, certificate, chain, _) => Collect(atClient, certificate, chain),
                 },
-                cancellationToken));
+                cancellationToken
+            )
+        );
         return (atServer, atClient);
     }
 

@@ -52,6 +52,9 @@ public sealed class UnreachablePeerDetectorTests
         }
     }
 
-    private bool Step(double now, double sinceSent, double sinceResponse, int repeats = 0, int probes = 0) => _detector.Step(
-        new TcpState(repeats, probes, TimeSpan.FromSeconds(sinceSent), TimeSpan.FromSeconds(sinceResponse)), TimeSpan.FromSeconds(now));
+    private bool Step(double now, double sinceSent, double sinceResponse, int repeats = 0, int probes = 0) =>
+        _detector.Step(
+            new TcpState(repeats, probes, TimeSpan.FromSeconds(sinceSent), TimeSpan.FromSeconds(sinceResponse)),
+            TimeSpan.FromSeconds(now)
+        );
 }

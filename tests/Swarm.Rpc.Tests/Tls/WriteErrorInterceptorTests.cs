@@ -27,7 +27,8 @@ public sealed class WriteErrorInterceptorTests
     {
         using AsyncClientStreamingCall<string, string> call = new WriteErrorInterceptor().AsyncClientStreamingCall<string, string>(
             default,
-            _ => new(new FailingWriter(failure), Task.FromResult(""), Task.FromResult(new Metadata()), () => default, () => [], () => { }));
+            _ => new(new FailingWriter(failure), Task.FromResult(""), Task.FromResult(new Metadata()), () => default, () => [], () => { })
+        );
         return await Assert.ThrowsAsync<RpcException>(() => call.RequestStream.WriteAsync("request"));
     }
 

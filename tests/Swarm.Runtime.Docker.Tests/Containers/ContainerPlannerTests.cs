@@ -23,11 +23,17 @@ public class ContainerPlannerTests
         Assert.Equal("busybox:latest", plan.Create.Image);
         Assert.Equal(
             [
-                "com.docker.swarm.node.id=nodeid", "com.docker.swarm.service.id=serviceid", "com.docker.swarm.service.name=web",
-                "com.docker.swarm.task=", "com.docker.swarm.task.id=taskid", "com.docker.swarm.task.name=web.3.taskid",
-                "own=x", "swarm.owner.node.id=owner",
+                "com.docker.swarm.node.id=nodeid",
+                "com.docker.swarm.service.id=serviceid",
+                "com.docker.swarm.service.name=web",
+                "com.docker.swarm.task=",
+                "com.docker.swarm.task.id=taskid",
+                "com.docker.swarm.task.name=web.3.taskid",
+                "own=x",
+                "swarm.owner.node.id=owner",
             ],
-            plan.Create.Labels.Select(static label => $"{label.Key}={label.Value}"));
+            plan.Create.Labels.Select(static label => $"{label.Key}={label.Value}")
+        );
     }
 
     [Theory]
@@ -43,31 +49,48 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_Process_IsAsSpecified()
     {
-        EngineParameters create = Tasks.Plan(Tasks.Of(static s =>
-        {
-            s.Command.Add("sh");
-            s.Args.Add(["-c", "x"]);
-            s.Dir = "/d";
-            s.User = "1:2";
-            s.Groups.Add("g");
-            s.Tty = s.OpenStdin = s.ReadOnly = true;
-            s.StopSignal = "SIGUSR1";
-            s.Init = false;
-            s.CapabilityAdd.Add("CAP_A");
-            s.CapabilityDrop.Add("ALL");
-            s.Ulimits.Add(new ContainerSpec.Types.Ulimit { Name = "nofile", Soft = 1, Hard = 2 });
-            s.Sysctls["a.b"] = "1";
-            s.PidsLimit = 9;
-            s.OomScoreAdj = 5;
-            s.Hosts.Add("10.0.0.1  a b");
-            s.DnsConfig = new ContainerSpec.Types.DNSConfig { Nameservers = { "1.1.1.1" }, Search = { "s" }, Options = { "o" } };
-            s.Isolation = ContainerSpec.Types.Isolation.Hyperv;
-            s.Privileges = new Privileges
-            {
-                NoNewPrivileges = true, SelinuxContext = new Privileges.Types.SELinuxContext { User = "u", Type = "t" },
-                Seccomp = new Privileges.Types.SeccompOpts { Mode = Privileges.Types.SeccompOpts.Types.SeccompMode.Unconfined },
-            };
-        })).Create;
+        EngineParameters create = Tasks
+            .Plan(
+                Tasks.Of(static s =>
+                {
+                    s.Command.Add("sh");
+                    s.Args.Add(["-c", "x"]);
+                    s.Dir = "/d";
+                    s.User = "1:2";
+                    s.Groups.Add("g");
+                    s.Tty = s.OpenStdin = s.ReadOnly = true;
+                    s.StopSignal = "SIGUSR1";
+                    s.Init = false;
+                    s.CapabilityAdd.Add("CAP_A");
+                    s.CapabilityDrop.Add("ALL");
+                    s.Ulimits.Add(
+                        new ContainerSpec.Types.Ulimit
+                        {
+                            Name = "nofile",
+                            Soft = 1,
+                            Hard = 2,
+                        }
+                    );
+                    s.Sysctls["a.b"] = "1";
+                    s.PidsLimit = 9;
+                    s.OomScoreAdj = 5;
+                    s.Hosts.Add("10.0.0.1  a b");
+                    s.DnsConfig = new ContainerSpec.Types.DNSConfig
+                    {
+                        Nameservers = { "1.1.1.1" },
+                        Search = { "s" },
+                        Options = { "o" },
+                    };
+                    s.Isolation = ContainerSpec.Types.Isolation.Hyperv;
+                    s.Privileges = new Privileges
+                    {
+                        NoNewPrivileges = true,
+                        SelinuxContext = new Privileges.Types.SELinuxContext { User = "u", Type = "t" },
+                        Seccomp = new Privileges.Types.SeccompOpts { Mode = Privileges.Types.SeccompOpts.Types.SeccompMode.Unconfined },
+                    };
+                })
+            )
+            .Create;
         EngineHost host = create.HostConfig;
         Assert.Equal(["sh"], create.Entrypoint);
         Assert.Equal(["-c", "x"], create.Cmd);
@@ -93,13 +116,24 @@ public class ContainerPlannerTests
     [InlineData("no template }}", "no template }}")]
     public void Plan_Templates_AreExpanded(string text, string expanded)
     {
-        EngineParameters create = Tasks.Plan(Tasks.Of(s =>
-        {
-            s.Env.Add("A=" + text);
-            s.Env.Add("BARE");
-            s.Hostname = text;
-            s.Mounts.Add(new Api.Mount { Type = MountType.Bind, Source = "/" + text, Target = "/t" + text });
-        })).Create;
+        EngineParameters create = Tasks
+            .Plan(
+                Tasks.Of(s =>
+                {
+                    s.Env.Add("A=" + text);
+                    s.Env.Add("BARE");
+                    s.Hostname = text;
+                    s.Mounts.Add(
+                        new Api.Mount
+                        {
+                            Type = MountType.Bind,
+                            Source = "/" + text,
+                            Target = "/t" + text,
+                        }
+                    );
+                })
+            )
+            .Create;
         Assert.Equal(["A=" + expanded, "BARE"], create.Env);
         Assert.Equal(expanded, create.Hostname);
         Assert.Equal(("/" + expanded, "/t" + expanded), (create.HostConfig.Mounts[0].Source, create.HostConfig.Mounts[0].Target));
@@ -110,11 +144,14 @@ public class ContainerPlannerTests
     [InlineData(false, "nodeid")]
     public void Plan_SlotZero_IsTheNumberOfAJobOrTheNode(bool isJob, string slot)
     {
-        ClusterTask task = Tasks.Of(static s => s.Env.Add("PART={{.Task.Slot}}"), t =>
-        {
-            t.Slot = 0;
-            t.Annotations = isJob ? new Annotations { Labels = { [JobRuns.FirstSlotLabel] = "true" } } : null;
-        });
+        ClusterTask task = Tasks.Of(
+            static s => s.Env.Add("PART={{.Task.Slot}}"),
+            t =>
+            {
+                t.Slot = 0;
+                t.Annotations = isJob ? new Annotations { Labels = { [JobRuns.FirstSlotLabel] = "true" } } : null;
+            }
+        );
 
         Assert.Equal(["PART=" + slot], Tasks.Plan(task).Create.Env);
     }
@@ -145,8 +182,22 @@ public class ContainerPlannerTests
         ClusterTask task = Tasks.Of(static s =>
         {
             s.Env.Add("LOGIN={{secret `password`}}@{{config `host`}}:{{.Task.Slot}}");
-            s.Secrets.Add(new SecretReference { SecretId = "s1", SecretName = "shop_password", File = new FileTarget { Name = "password" } });
-            s.Configs.Add(new ConfigReference { ConfigId = "c1", ConfigName = "shop_host", File = new FileTarget { Name = "host" } });
+            s.Secrets.Add(
+                new SecretReference
+                {
+                    SecretId = "s1",
+                    SecretName = "shop_password",
+                    File = new FileTarget { Name = "password" },
+                }
+            );
+            s.Configs.Add(
+                new ConfigReference
+                {
+                    ConfigId = "c1",
+                    ConfigName = "shop_host",
+                    File = new FileTarget { Name = "host" },
+                }
+            );
         });
         var dependencies = new Tasks.Dependencies { Data = ByteString.CopyFromUtf8("a b\n") };
 
@@ -159,7 +210,14 @@ public class ContainerPlannerTests
         ClusterTask task = Tasks.Of(static s =>
         {
             s.Env.Add("KEY={{secret `key`}}");
-            s.Secrets.Add(new SecretReference { SecretId = "s1", SecretName = "key", File = new FileTarget { Name = "key" } });
+            s.Secrets.Add(
+                new SecretReference
+                {
+                    SecretId = "s1",
+                    SecretName = "key",
+                    File = new FileTarget { Name = "key" },
+                }
+            );
         });
         var dependencies = new Tasks.Dependencies { Data = ByteString.CopyFrom(1, 0, 2) };
 
@@ -170,30 +228,47 @@ public class ContainerPlannerTests
 
     [Fact]
     public void Plan_AnyTemplate_IsExpandedOrRejected() =>
-        Gen.Char["{}.|()\"`\\- aTaskID"].Array[0, 40].Select(static chars => new string(chars)).Sample(static text =>
-        {
-            try
+        Gen.Char["{}.|()\"`\\- aTaskID"]
+            .Array[0, 40]
+            .Select(static chars => new string(chars))
+            .Sample(static text =>
             {
-                Tasks.Plan(Tasks.Of(s => s.Hostname = "{{" + text + "}}"));
-            }
-            catch (TaskControllerException e)
-            {
-                Assert.Contains("the host name", e.Message, StringComparison.Ordinal);
-            }
-        });
+                try
+                {
+                    Tasks.Plan(Tasks.Of(s => s.Hostname = "{{" + text + "}}"));
+                }
+                catch (TaskControllerException e)
+                {
+                    Assert.Contains("the host name", e.Message, StringComparison.Ordinal);
+                }
+            });
 
     [Fact]
     public void Plan_GenericResources_AreVariablesByKind()
     {
-        ContainerPlan plan = Tasks.Plan(Tasks.Of(and: static t =>
-        {
-            t.AssignedGenericResources.Add(
-                new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "a" } });
-            t.AssignedGenericResources.Add(
-                new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = "disk", Value = 2 } });
-            t.AssignedGenericResources.Add(
-                new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "b" } });
-        }));
+        ContainerPlan plan = Tasks.Plan(
+            Tasks.Of(and: static t =>
+            {
+                t.AssignedGenericResources.Add(
+                    new GenericResource
+                    {
+                        NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "a" },
+                    }
+                );
+                t.AssignedGenericResources.Add(
+                    new GenericResource
+                    {
+                        DiscreteResourceSpec = new DiscreteGenericResource { Kind = "disk", Value = 2 },
+                    }
+                );
+                t.AssignedGenericResources.Add(
+                    new GenericResource
+                    {
+                        NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "b" },
+                    }
+                );
+            })
+        );
         Assert.Equal(["DOCKER_RESOURCE_DISK=2", "DOCKER_RESOURCE_GPU=a,b"], plan.Create.Env);
     }
 
@@ -201,15 +276,27 @@ public class ContainerPlannerTests
     public void Plan_ReservedDevices_AreMapped()
     {
         const string Gpu = "GPU-45cbf7b3-919a-2a98-ae1c-35b1d5e1e1a4";
-        EngineHost host = Tasks.Plan(Tasks.Of(and: static t => t.AssignedGenericResources.AddRange(
-            new[] { "/dev/fuse", "/dev/kfd+/dev/dri/renderD128", "nvidia.com/gpu=0", Gpu, "GPU-1" }.Select(static name =>
-                new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "device", Value = name } })))).Create.HostConfig;
+        EngineHost host = Tasks
+            .Plan(
+                Tasks.Of(and: static t =>
+                    t.AssignedGenericResources.AddRange(
+                        new[] { "/dev/fuse", "/dev/kfd+/dev/dri/renderD128", "nvidia.com/gpu=0", Gpu, "GPU-1" }.Select(
+                            static name => new GenericResource
+                            {
+                                NamedResourceSpec = new NamedGenericResource { Kind = "device", Value = name },
+                            }
+                        )
+                    )
+                )
+            )
+            .Create.HostConfig;
 
         Assert.Equal(["/dev/fuse", "/dev/kfd", "/dev/dri/renderD128"], host.Devices.Select(static d => d.PathOnHost));
         Assert.All(host.Devices, static d => Assert.Equal((d.PathOnHost, "rwm"), (d.PathInContainer, d.CgroupPermissions)));
         Assert.Equal(
             ["cdi nvidia.com/gpu=0", "nvidia " + Gpu],
-            host.DeviceRequests.Select(static r => $"{r.Driver} {string.Join(',', r.DeviceIDs)}"));
+            host.DeviceRequests.Select(static r => $"{r.Driver} {string.Join(',', r.DeviceIDs)}")
+        );
     }
 
     [Theory]
@@ -217,16 +304,23 @@ public class ContainerPlannerTests
     [InlineData(true, "apparmor=unconfined")]
     public void Plan_AppArmorProfile_ReachesTheEngine(bool isDisabled, string option)
     {
-        EngineHost host = Tasks.Plan(Tasks.Of(s =>
-        {
-            s.Labels["swarm.ext.v1.apparmor"] = "my-profile";
-            s.Privileges = isDisabled
-                ? new Privileges
+        EngineHost host = Tasks
+            .Plan(
+                Tasks.Of(s =>
                 {
-                    Apparmor = new Privileges.Types.AppArmorOpts { Mode = Privileges.Types.AppArmorOpts.Types.AppArmorMode.Disabled },
-                }
-                : null;
-        })).Create.HostConfig;
+                    s.Labels["swarm.ext.v1.apparmor"] = "my-profile";
+                    s.Privileges = isDisabled
+                        ? new Privileges
+                        {
+                            Apparmor = new Privileges.Types.AppArmorOpts
+                            {
+                                Mode = Privileges.Types.AppArmorOpts.Types.AppArmorMode.Disabled,
+                            },
+                        }
+                        : null;
+                })
+            )
+            .Create.HostConfig;
 
         Assert.Equal([option], host.SecurityOpt);
     }
@@ -245,29 +339,43 @@ public class ContainerPlannerTests
     [InlineData("1.25", 1_500_000_000, 0, 0)]
     public void Plan_Resources_UseTheEnginesFields(string engine, long nanoCpus, long period, long quota)
     {
-        EngineHost host = Tasks.Plan(
-            Tasks.Of(and: static t => t.Spec.Resources = new ResourceRequirements
-            {
-                Limits = new Resources { NanoCpus = 1_500_000_000, MemoryBytes = 64 << 20 },
-                Reservations = new Resources { MemoryBytes = 32 << 20 }, SwapBytes = 1 << 20, MemorySwappiness = 7,
-            }),
-            engine).Create.HostConfig;
+        EngineHost host = Tasks
+            .Plan(
+                Tasks.Of(and: static t =>
+                    t.Spec.Resources = new ResourceRequirements
+                    {
+                        Limits = new Resources { NanoCpus = 1_500_000_000, MemoryBytes = 64 << 20 },
+                        Reservations = new Resources { MemoryBytes = 32 << 20 },
+                        SwapBytes = 1 << 20,
+                        MemorySwappiness = 7,
+                    }
+                ),
+                engine
+            )
+            .Create.HostConfig;
         Assert.Equal((nanoCpus, period, quota), (host.NanoCPUs, host.CPUPeriod, host.CPUQuota));
-        Assert.Equal(
-            (64L << 20, 65L << 20, 0L, 7L), (host.Memory, host.MemorySwap, host.MemoryReservation, host.MemorySwappiness!.Value));
+        Assert.Equal((64L << 20, 65L << 20, 0L, 7L), (host.Memory, host.MemorySwap, host.MemoryReservation, host.MemorySwappiness!.Value));
     }
 
     [Fact]
     public void Plan_HealthStopLogAndAuth_AreAsSpecified()
     {
-        ContainerPlan plan = Tasks.Plan(Tasks.Of(
-            static s =>
-            {
-                s.Healthcheck = new HealthConfig { Test = { "CMD", "x" }, Interval = Duration.FromTimeSpan(TimeSpan.FromSeconds(2)), Retries = 4 };
-                s.StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(3));
-                s.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "auth" };
-            },
-            static t => t.LogDriver = new Api.Driver { Name = "json-file", Options = { ["max-size"] = "1m" } }));
+        ContainerPlan plan = Tasks.Plan(
+            Tasks.Of(
+                static s =>
+                {
+                    s.Healthcheck = new HealthConfig
+                    {
+                        Test = { "CMD", "x" },
+                        Interval = Duration.FromTimeSpan(TimeSpan.FromSeconds(2)),
+                        Retries = 4,
+                    };
+                    s.StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(3));
+                    s.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "auth" };
+                },
+                static t => t.LogDriver = new Api.Driver { Name = "json-file", Options = { ["max-size"] = "1m" } }
+            )
+        );
         Assert.True(plan.HasHealthcheck);
         Assert.Equal((TimeSpan.FromSeconds(2), 4L), (plan.Create.Healthcheck.Interval!.Value, plan.Create.Healthcheck.Retries!.Value));
         Assert.Equal((TimeSpan.FromSeconds(3), "auth"), (plan.StopGrace, plan.RegistryAuth));
@@ -279,20 +387,38 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_Mounts_UseTheEnginesFields()
     {
-        ClusterTask task = Tasks.Of(static s => s.Mounts.Add(
-        [
-            new Api.Mount { Type = MountType.Bind, Source = "/s", Target = "/b", Readonly = true },
-            new Api.Mount { Type = MountType.Volume, Source = "v", Target = "/v", VolumeOptions = new Api.Mount.Types.VolumeOptions { Nocopy = true } },
-            new Api.Mount { Type = MountType.Volume, Target = "/anonymous" },
-            new Api.Mount
-            {
-                Type = MountType.Tmpfs, Target = "/m",
-                TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 64, Mode = 0x3ff },
-            },
-
-            // The same mode with the bits of Go, from an earlier version.
-            new Api.Mount { Type = MountType.Tmpfs, Target = "/go", TmpfsOptions = new Api.Mount.Types.TmpfsOptions { Mode = 0x1001ff } },
-        ]));
+        ClusterTask task = Tasks.Of(static s =>
+            s.Mounts.Add([
+                new Api.Mount
+                {
+                    Type = MountType.Bind,
+                    Source = "/s",
+                    Target = "/b",
+                    Readonly = true,
+                },
+                new Api.Mount
+                {
+                    Type = MountType.Volume,
+                    Source = "v",
+                    Target = "/v",
+                    VolumeOptions = new Api.Mount.Types.VolumeOptions { Nocopy = true },
+                },
+                new Api.Mount { Type = MountType.Volume, Target = "/anonymous" },
+                new Api.Mount
+                {
+                    Type = MountType.Tmpfs,
+                    Target = "/m",
+                    TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 64, Mode = 0x3ff },
+                },
+                // The same mode with the bits of Go, from an earlier version.
+                new Api.Mount
+                {
+                    Type = MountType.Tmpfs,
+                    Target = "/go",
+                    TmpfsOptions = new Api.Mount.Types.TmpfsOptions { Mode = 0x1001ff },
+                },
+            ])
+        );
         EngineParameters old = Tasks.Plan(task, "1.24").Create;
         Assert.Null(old.HostConfig.Mounts);
         Assert.Equal(["/s:/b:ro", "v:/v:nocopy"], old.HostConfig.Binds);
@@ -312,7 +438,8 @@ public class ContainerPlannerTests
 
         Assert.Equal(
             [("bind", "/volumes/v1", "/0", false), ("bind", "/volumes/v2", "/1", true)],
-            create.HostConfig.Mounts.Select(static m => (m.Type, m.Source, m.Target, m.ReadOnly)));
+            create.HostConfig.Mounts.Select(static m => (m.Type, m.Source, m.Target, m.ReadOnly))
+        );
     }
 
     [Fact]
@@ -323,7 +450,8 @@ public class ContainerPlannerTests
         Assert.Equal("/volumes/v3", Assert.Single(host.Mounts).Source);
         Assert.Equal(
             [("/volumes/disk1", "/0", "rwm"), ("/volumes/disk2", "/1", "r")],
-            host.Devices.Select(static d => (d.PathOnHost, d.PathInContainer, d.CgroupPermissions)));
+            host.Devices.Select(static d => (d.PathOnHost, d.PathInContainer, d.CgroupPermissions))
+        );
     }
 
     [Fact]
@@ -346,57 +474,126 @@ public class ContainerPlannerTests
     public void Plan_BadMount_IsRejectedWithWhatIsWrong(MountType type, string source, string target, string why) =>
         Assert.Contains(
             why,
-            Tasks.Rejection(Tasks.Of(s => s.Mounts.Add(new Api.Mount { Type = type, Source = source, Target = target }))).Message,
-            StringComparison.Ordinal);
+            Tasks
+                .Rejection(
+                    Tasks.Of(s =>
+                        s.Mounts.Add(
+                            new Api.Mount
+                            {
+                                Type = type,
+                                Source = source,
+                                Target = target,
+                            }
+                        )
+                    )
+                )
+                .Message,
+            StringComparison.Ordinal
+        );
 
     // The second mount is read-only.
-    private static ClusterTask WithClusterVolumes(params string[] ids) => Tasks.Of(
-        s => s.Mounts.AddRange(ids.Select(static (_, i) =>
-            new Api.Mount { Type = MountType.Cluster, Source = $"data-{i}", Target = $"/{i}", Readonly = i == 1 })),
-        t => t.Volumes.AddRange(ids.Select(static (id, i) => new VolumeAttachment { Id = id, Source = $"data-{i}", Target = $"/{i}" })));
+    private static ClusterTask WithClusterVolumes(params string[] ids) =>
+        Tasks.Of(
+            s =>
+                s.Mounts.AddRange(
+                    ids.Select(
+                        static (_, i) =>
+                            new Api.Mount
+                            {
+                                Type = MountType.Cluster,
+                                Source = $"data-{i}",
+                                Target = $"/{i}",
+                                Readonly = i == 1,
+                            }
+                    )
+                ),
+            t =>
+                t.Volumes.AddRange(
+                    ids.Select(
+                        static (id, i) =>
+                            new VolumeAttachment
+                            {
+                                Id = id,
+                                Source = $"data-{i}",
+                                Target = $"/{i}",
+                            }
+                    )
+                )
+        );
 
     [Fact]
     public void Plan_TwoOfOneTarget_IsRejected() =>
-        Assert.Contains("have the target '/t/'", Tasks.Rejection(Tasks.Of(static s => s.Mounts.Add(
-        [
-            new Api.Mount { Type = MountType.Tmpfs, Target = "/t" }, new Api.Mount { Type = MountType.Tmpfs, Target = "/t/" },
-        ]))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "have the target '/t/'",
+            Tasks
+                .Rejection(
+                    Tasks.Of(static s =>
+                        s.Mounts.Add([
+                            new Api.Mount { Type = MountType.Tmpfs, Target = "/t" },
+                            new Api.Mount { Type = MountType.Tmpfs, Target = "/t/" },
+                        ])
+                    )
+                )
+                .Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Plan_HostPorts_AreBoundAndIngressPortsAreNot()
     {
-        EngineParameters create = Tasks.Plan(Tasks.Of(and: static t => t.Endpoint = new Endpoint
-        {
-            Ports =
-            {
-                new PortConfig { TargetPort = 80, PublishedPort = 8080, PublishMode = PortConfig.Types.PublishMode.Host },
-                new PortConfig { TargetPort = 53, Protocol = PortConfig.Types.Protocol.Udp, PublishMode = PortConfig.Types.PublishMode.Host },
-                new PortConfig { TargetPort = 81, PublishedPort = 81 },
-            },
-        })).Create;
+        EngineParameters create = Tasks
+            .Plan(
+                Tasks.Of(and: static t =>
+                    t.Endpoint = new Endpoint
+                    {
+                        Ports =
+                        {
+                            new PortConfig
+                            {
+                                TargetPort = 80,
+                                PublishedPort = 8080,
+                                PublishMode = PortConfig.Types.PublishMode.Host,
+                            },
+                            new PortConfig
+                            {
+                                TargetPort = 53,
+                                Protocol = PortConfig.Types.Protocol.Udp,
+                                PublishMode = PortConfig.Types.PublishMode.Host,
+                            },
+                            new PortConfig { TargetPort = 81, PublishedPort = 81 },
+                        },
+                    }
+                )
+            )
+            .Create;
         Assert.Equal(["53/udp", "80/tcp"], create.ExposedPorts.Keys);
         Assert.Equal(
-            ("8080", ""), (create.HostConfig.PortBindings["80/tcp"][0].HostPort, create.HostConfig.PortBindings["53/udp"][0].HostPort));
+            ("8080", ""),
+            (create.HostConfig.PortBindings["80/tcp"][0].HostPort, create.HostConfig.PortBindings["53/udp"][0].HostPort)
+        );
     }
 
     [Fact]
     public void Plan_SameTask_GivesTheSamePlanAndLeavesTheTaskAlone() =>
-        Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 5].Array[0, 4], Gen.Int[24, 52]).Sample(static (names, minor) =>
-        {
-            ClusterTask task = Tasks.Of(s =>
-            {
-                foreach (string name in names)
+        Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 5].Array[0, 4], Gen.Int[24, 52])
+            .Sample(
+                static (names, minor) =>
                 {
-                    s.Labels[name] = "{{.Task.ID}}";
-                    s.Env.Add($"{name}={{{{.Task.Slot}}}}");
+                    ClusterTask task = Tasks.Of(s =>
+                    {
+                        foreach (string name in names)
+                        {
+                            s.Labels[name] = "{{.Task.ID}}";
+                            s.Env.Add($"{name}={{{{.Task.Slot}}}}");
+                        }
+                    });
+                    ByteString before = task.ToByteString();
+                    ContainerPlan a = Tasks.Plan(task, $"1.{minor}");
+                    ContainerPlan b = Tasks.Plan(task, $"1.{minor}");
+                    Assert.Equal(before, task.ToByteString());
+                    Assert.Equal(a.Create.Labels, b.Create.Labels);
+                    Assert.Equal(names.Select(static name => name + "=3"), a.Create.Env ?? []);
+                    Assert.Equal(a.Create.Env, b.Create.Env);
                 }
-            });
-            ByteString before = task.ToByteString();
-            ContainerPlan a = Tasks.Plan(task, $"1.{minor}");
-            ContainerPlan b = Tasks.Plan(task, $"1.{minor}");
-            Assert.Equal(before, task.ToByteString());
-            Assert.Equal(a.Create.Labels, b.Create.Labels);
-            Assert.Equal(names.Select(static name => name + "=3"), a.Create.Env ?? []);
-            Assert.Equal(a.Create.Env, b.Create.Env);
-        });
+            );
 }

@@ -85,11 +85,25 @@ public sealed class TaskSocketsTests : IDisposable
         Assert.Equal(Engine, plan.Create.HostConfig.Mounts[0].Source);
     }
 
-    private static ContainerPlan Plan(string source) => Tasks.Plan(Tasks.Of(spec => spec.Mounts.AddRange(
-    [
-        new Swarm.Api.Mount { Type = Swarm.Api.Mount.Types.Type.Bind, Source = source, Target = "/var/run/docker.sock" },
-        new Swarm.Api.Mount { Type = Swarm.Api.Mount.Types.Type.Bind, Source = "/var/lib/data", Target = "/data" },
-    ])));
+    private static ContainerPlan Plan(string source) =>
+        Tasks.Plan(
+            Tasks.Of(spec =>
+                spec.Mounts.AddRange([
+                    new Swarm.Api.Mount
+                    {
+                        Type = Swarm.Api.Mount.Types.Type.Bind,
+                        Source = source,
+                        Target = "/var/run/docker.sock",
+                    },
+                    new Swarm.Api.Mount
+                    {
+                        Type = Swarm.Api.Mount.Types.Type.Bind,
+                        Source = "/var/lib/data",
+                        Target = "/data",
+                    },
+                ])
+            )
+        );
 
     private void Listen(string path)
     {

@@ -15,29 +15,62 @@ public class VersionGatesTests
         ["an init process (init)"] = () => Tasks.Of(static s => s.Init = true),
         ["labels of a volume"] = () => Volume(static o => o.Labels["a"] = "b"),
         ["a volume driver of a mount"] = () => Volume(static o => o.DriverConfig = new Driver { Name = "local" }),
-        ["a start period of the health check"] = () => Health(
-            new HealthConfig { StartPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
+        ["a start period of the health check"] = () =>
+            Health(new HealthConfig { StartPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
         ["a mount of a named pipe"] = () =>
-            Tasks.Of(static s => s.Mounts.Add(new Api.Mount { Type = MountType.Npipe, Source = "p", Target = "/p" })),
-        ["a published port of protocol SCTP"] = () => Tasks.Of(and: static t => t.Endpoint = new Endpoint
-        {
-            Ports = { new PortConfig { Protocol = PortConfig.Types.Protocol.Sctp, TargetPort = 1, PublishMode = PortConfig.Types.PublishMode.Host } },
-        }),
+            Tasks.Of(static s =>
+                s.Mounts.Add(
+                    new Api.Mount
+                    {
+                        Type = MountType.Npipe,
+                        Source = "p",
+                        Target = "/p",
+                    }
+                )
+            ),
+        ["a published port of protocol SCTP"] = () =>
+            Tasks.Of(and: static t =>
+                t.Endpoint = new Endpoint
+                {
+                    Ports =
+                    {
+                        new PortConfig
+                        {
+                            Protocol = PortConfig.Types.Protocol.Sctp,
+                            TargetPort = 1,
+                            PublishMode = PortConfig.Types.PublishMode.Host,
+                        },
+                    },
+                }
+            ),
         ["a non-recursive bind"] = () => Bind(static o => o.Nonrecursive = true),
-        ["a credential spec from a config"] = () => Tasks.Of(static s =>
-            s.Privileges = new Privileges { CredentialSpec = new Privileges.Types.CredentialSpec { Config = "c" } }),
-        ["a GPU or another device with a driver"] = () => Tasks.Of(and: static t => t.AssignedGenericResources.Add(
-            new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "nvidia.com/gpu=0" } })),
+        ["a credential spec from a config"] = () =>
+            Tasks.Of(static s => s.Privileges = new Privileges { CredentialSpec = new Privileges.Types.CredentialSpec { Config = "c" } }),
+        ["a GPU or another device with a driver"] = () =>
+            Tasks.Of(and: static t =>
+                t.AssignedGenericResources.Add(
+                    new GenericResource
+                    {
+                        NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "nvidia.com/gpu=0" },
+                    }
+                )
+            ),
         ["a bind mount that creates its source"] = () => Bind(static o => o.Createmountpoint = true),
-        ["a start interval of the health check"] = () => Health(
-            new HealthConfig { StartInterval = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
+        ["a start interval of the health check"] = () =>
+            Health(new HealthConfig { StartInterval = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
         ["a recursive read-only bind mount"] = () => Bind(static o => o.Readonlyforcerecursive = true),
         ["a subpath of a volume"] = () => Volume(static o => o.Subpath = "x"),
-        ["options of a tmpfs mount"] = () => Tasks.Of(static s => s.Mounts.Add(new Api.Mount
-        {
-            Type = MountType.Tmpfs, Target = "/t",
-            TmpfsOptions = new Api.Mount.Types.TmpfsOptions { Options = """[["noexec"],["uid","1"]]""" },
-        })),
+        ["options of a tmpfs mount"] = () =>
+            Tasks.Of(static s =>
+                s.Mounts.Add(
+                    new Api.Mount
+                    {
+                        Type = MountType.Tmpfs,
+                        Target = "/t",
+                        TmpfsOptions = new Api.Mount.Types.TmpfsOptions { Options = """[["noexec"],["uid","1"]]""" },
+                    }
+                )
+            ),
     };
 
     [Fact]
@@ -88,15 +121,34 @@ public class VersionGatesTests
     {
         var options = new Api.Mount.Types.BindOptions();
         with(options);
-        return Tasks.Of(spec => spec.Mounts.Add(
-            new Api.Mount { Type = MountType.Bind, Source = "/s", Target = "/t", Readonly = true, BindOptions = options }));
+        return Tasks.Of(spec =>
+            spec.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Bind,
+                    Source = "/s",
+                    Target = "/t",
+                    Readonly = true,
+                    BindOptions = options,
+                }
+            )
+        );
     }
 
     private static ClusterTask Volume(Action<Api.Mount.Types.VolumeOptions> with)
     {
         var options = new Api.Mount.Types.VolumeOptions();
         with(options);
-        return Tasks.Of(spec => spec.Mounts.Add(
-            new Api.Mount { Type = MountType.Volume, Source = "v", Target = "/t", VolumeOptions = options }));
+        return Tasks.Of(spec =>
+            spec.Mounts.Add(
+                new Api.Mount
+                {
+                    Type = MountType.Volume,
+                    Source = "v",
+                    Target = "/t",
+                    VolumeOptions = options,
+                }
+            )
+        );
     }
 }

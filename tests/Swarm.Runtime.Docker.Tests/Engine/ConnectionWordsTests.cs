@@ -20,8 +20,10 @@ public sealed class ConnectionWordsTests : IDisposable
         string text = await ErrorAsync(new Uri("unix://" + SocketPath));
 
         Assert.StartsWith(
-            $"the Docker Engine at unix://{SocketPath} cannot be reached: the socket does not exist. Start the engine.", text,
-            StringComparison.Ordinal);
+            $"the Docker Engine at unix://{SocketPath} cannot be reached: the socket does not exist. Start the engine.",
+            text,
+            StringComparison.Ordinal
+        );
         Assert.Contains("start swarmd with --engine-addr", text, StringComparison.Ordinal);
         Assert.Contains("DockerExecutorOptions.Endpoint", text, StringComparison.Ordinal);
     }
@@ -34,7 +36,9 @@ public sealed class ConnectionWordsTests : IDisposable
             socket.Bind(new UnixDomainSocketEndPoint(SocketPath));
             Assert.Contains(
                 "cannot be reached: the socket exists, but no program listens on it. Start the engine.",
-                await ErrorAsync(new Uri("unix://" + SocketPath)), StringComparison.Ordinal);
+                await ErrorAsync(new Uri("unix://" + SocketPath)),
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -45,30 +49,39 @@ public sealed class ConnectionWordsTests : IDisposable
         free.Bind(new IPEndPoint(IPAddress.Loopback, 0));
 
         Assert.Contains(
-            "cannot be reached: no program listens on this port", await ErrorAsync(new Uri($"tcp://{free.LocalEndPoint}")),
-            StringComparison.Ordinal);
+            "cannot be reached: no program listens on this port",
+            await ErrorAsync(new Uri($"tcp://{free.LocalEndPoint}")),
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]
-    [InlineData(SocketError.AccessDenied, "permission to its socket is denied. Run this program as root or as a member of the socket's group")]
+    [InlineData(
+        SocketError.AccessDenied,
+        "permission to its socket is denied. Run this program as root or as a member of the socket's group"
+    )]
     [InlineData(SocketError.HostNotFound, "its host name cannot be resolved")]
     [InlineData(SocketError.TimedOut, "its host does not respond")]
     [InlineData(SocketError.ConnectionReset, "it closed the connection")]
-    public void Of_ErrorsOfSockets_AreSaidInWordsOfEngines(SocketError error, string text) => Assert.StartsWith(
-        text, ConnectionErrors.Describe(Local, new HttpRequestException("x", new IOException("y", new SocketException((int)error)))),
-        StringComparison.Ordinal);
+    public void Of_ErrorsOfSockets_AreSaidInWordsOfEngines(SocketError error, string text) =>
+        Assert.StartsWith(
+            text,
+            ConnectionErrors.Describe(Local, new HttpRequestException("x", new IOException("y", new SocketException((int)error)))),
+            StringComparison.Ordinal
+        );
 
     [Fact]
-    public void Of_UnknownError_ReturnsInnermostMessage() => Assert.Equal(
-        "inner", ConnectionErrors.Describe(Local, new HttpRequestException("outer", new IOException("inner"))));
+    public void Of_UnknownError_ReturnsInnermostMessage() =>
+        Assert.Equal("inner", ConnectionErrors.Describe(Local, new HttpRequestException("outer", new IOException("inner"))));
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     private static async Task<string> ErrorAsync(Uri endpoint)
     {
         await using var executor = new DockerExecutor(new DockerExecutorOptions { Endpoint = endpoint });
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => executor.DescribeAsync(TestContext.Current.CancellationToken));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            executor.DescribeAsync(TestContext.Current.CancellationToken)
+        );
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
         return error.Message;
     }

@@ -51,6 +51,6 @@ public class EngineAddressTests
     [InlineData("unix:///", false)]
     [InlineData("npipe://./pipe/docker", false)]
     [InlineData("ssh://user@host", false)]
-    public void IsKnown_SupportedEndpoints_IsTrue(string endpoint, bool expected) => Assert.Equal(
-        expected, EngineAddress.IsKnown(new Uri(endpoint)));
+    public void IsKnown_SupportedEndpoints_IsTrue(string endpoint, bool expected) =>
+        Assert.Equal(expected, EngineAddress.IsKnown(new Uri(endpoint)));
 }

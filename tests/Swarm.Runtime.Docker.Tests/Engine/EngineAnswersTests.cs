@@ -49,7 +49,10 @@ public class EngineAnswersTests
     [InlineData("garbage\r\n\r\n", "the server at this address is not a Docker Engine")]
     [InlineData("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{\"Name\":", "during its response")]
     [InlineData("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n{\"Na", "during its response")]
-    [InlineData("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\n<htm>", "the server at this address is not a Docker Engine")]
+    [InlineData(
+        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\n<htm>",
+        "the server at this address is not a Docker Engine"
+    )]
     [InlineData("HTTP/1.1 503 X\r\nContent-Length: 7\r\n\r\nstarting", "startin")]
     public async Task Describe_IncompleteResponse_ReportsUnreachableEngine(string answer, string text)
     {
@@ -67,12 +70,14 @@ public class EngineAnswersTests
     public async Task Describe_EngineWaitsForARegistry_IsNoProblem(bool hasDescribed)
     {
         bool isPulling = !hasDescribed;
-        await using var fake = new FakeEngine(call => call.Path switch
-        {
-            "/_ping" => call.JsonAsync("{}"),
-            "/info" when isPulling => call.HangAsync(),
-            _ => call.JsonAsync("""{"Name":"host","ServerVersion":"28.5","NCPU":2}"""),
-        });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/_ping" => call.JsonAsync("{}"),
+                "/info" when isPulling => call.HangAsync(),
+                _ => call.JsonAsync("""{"Name":"host","ServerVersion":"28.5","NCPU":2}"""),
+            }
+        );
         var clock = new ClockWithEarlyLimit(TestLimits.Hang);
         await using var executor = new DockerExecutor(fake.Options(), clock) { InfoTimeout = TestLimits.Hang };
         NodeDescription? last = hasDescribed ? await executor.DescribeAsync(Cancel) : null;
@@ -80,8 +85,7 @@ public class EngineAnswersTests
         int requests = fake.Calls.Count(static call => call.Path == "/info");
 
         Task<NodeDescription> next = executor.DescribeAsync(Cancel);
-        await Eventually.TrueAsync(
-            "the request", () => Task.FromResult(fake.Calls.Count(static call => call.Path == "/info") > requests));
+        await Eventually.TrueAsync("the request", () => Task.FromResult(fake.Calls.Count(static call => call.Path == "/info") > requests));
         clock.EndLimit();
 
         Assert.Equal(last ?? Unknown, await next);

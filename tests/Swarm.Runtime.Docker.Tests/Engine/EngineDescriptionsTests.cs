@@ -26,7 +26,8 @@ public class EngineDescriptionsTests
                 {}
               ]
             }
-            """);
+            """
+        );
 
         Assert.Equal("host", node.Hostname);
         Assert.Equal(new Platform { Os = "windows", Architecture = "aarch64" }, node.Platform);
@@ -34,13 +35,20 @@ public class EngineDescriptionsTests
         Assert.Equal("20.10.24", node.Engine.EngineVersion);
         Assert.Equal(
             [("empty", ""), ("rack", "a=1"), ("ssd", "")],
-            node.Engine.Labels.Select(static l => (l.Key, l.Value)).OrderBy(static l => l.Key, StringComparer.Ordinal));
+            node.Engine.Labels.Select(static l => (l.Key, l.Value)).OrderBy(static l => l.Key, StringComparer.Ordinal)
+        );
         Assert.Equal(
             [
-                ("Runtime", "docker"), ("Volume", "local"), ("Volume", "vieux"), ("Network", "bridge"),
-                ("Authorization", "guard"), ("Log", "json-file"), ("Log", "syslog"),
+                ("Runtime", "docker"),
+                ("Volume", "local"),
+                ("Volume", "vieux"),
+                ("Network", "bridge"),
+                ("Authorization", "guard"),
+                ("Log", "json-file"),
+                ("Log", "syslog"),
             ],
-            node.Engine.Plugins.Select(static p => (p.Type, p.Name)));
+            node.Engine.Plugins.Select(static p => (p.Type, p.Name))
+        );
         Assert.Equal([Named("GPU", "UUID-1"), Named("GPU", "UUID-2"), Counted("SSD", 3)], node.Resources.Generic);
     }
 
@@ -62,7 +70,15 @@ public class EngineDescriptionsTests
         return await executor.DescribeAsync(Cancel);
     }
 
-    private static GenericResource Named(string kind, string value) => new() { NamedResourceSpec = new() { Kind = kind, Value = value } };
+    private static GenericResource Named(string kind, string value) =>
+        new()
+        {
+            NamedResourceSpec = new() { Kind = kind, Value = value },
+        };
 
-    private static GenericResource Counted(string kind, long value) => new() { DiscreteResourceSpec = new() { Kind = kind, Value = value } };
+    private static GenericResource Counted(string kind, long value) =>
+        new()
+        {
+            DiscreteResourceSpec = new() { Kind = kind, Value = value },
+        };
 }

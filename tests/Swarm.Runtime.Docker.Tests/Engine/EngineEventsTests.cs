@@ -17,8 +17,8 @@ public class EngineEventsTests
     [InlineData("{\"Actor\":{\"ID\":7}}", null)]
     [InlineData("{\"Actor\":null}", null)]
     [InlineData("[1]", null)]
-    public void Parse_AnyMessage_HasTheContainerOrNone(string line, string? container) => Assert.Equal(
-        container, EngineEvent.Parse(line).ContainerId);
+    public void Parse_AnyMessage_HasTheContainerOrNone(string line, string? container) =>
+        Assert.Equal(container, EngineEvent.Parse(line).ContainerId);
 
     [Fact]
     public async Task Follow_StreamsThatBreak_MarksAllAfterEachConnection()
@@ -37,8 +37,11 @@ public class EngineEventsTests
         });
         using var access = new EngineAccess(fake.Options(), TimeProvider.System);
         var settled = new SemaphoreSlim(0);
-        await using var events = new EngineEvents(
-            access, fake.Options(), TimeProvider.System, NullLogger.Instance, _ => { settled.Release(); return Task.CompletedTask; });
+        await using var events = new EngineEvents(access, fake.Options(), TimeProvider.System, NullLogger.Instance, _ =>
+        {
+            settled.Release();
+            return Task.CompletedTask;
+        });
         using ContainerWatch watch = events.Watch("a");
 
         for (int i = 0; i <= streams.Length; i++)
@@ -81,8 +84,11 @@ public class EngineEventsTests
             await call.HangAsync();
         });
         using var access = new EngineAccess(fake.Options(), TimeProvider.System);
-        var errors = new ConcurrentQueue<Exception>(
-            [new SwarmException(SwarmErrorCode.Unavailable, "gone"), new TaskControllerException("files"), new IOException("disk")]);
+        var errors = new ConcurrentQueue<Exception>([
+            new SwarmException(SwarmErrorCode.Unavailable, "gone"),
+            new TaskControllerException("files"),
+            new IOException("disk"),
+        ]);
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var events = new EngineEvents(access, fake.Options(), TimeProvider.System, NullLogger.Instance, _ =>
         {

@@ -115,10 +115,13 @@ public sealed class EngineTlsTests : IDisposable
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         Task answer = AnswerAsync();
-        await using var executor = new DockerExecutor(new DockerExecutorOptions
-        {
-            Endpoint = new Uri($"tcp://localhost:{((IPEndPoint)listener.LocalEndpoint).Port}"), CertificateDirectory = _directory,
-        });
+        await using var executor = new DockerExecutor(
+            new DockerExecutorOptions
+            {
+                Endpoint = new Uri($"tcp://localhost:{((IPEndPoint)listener.LocalEndpoint).Port}"),
+                CertificateDirectory = _directory,
+            }
+        );
 
         Assert.Contains("does not use TLS", await ErrorOfAsync(executor), StringComparison.Ordinal);
         await answer;
@@ -135,7 +138,9 @@ public sealed class EngineTlsTests : IDisposable
     public async Task Describe_PlainCallOfAnEngineWithTls_SaysWhatToSet()
     {
         await using var fake = new FakeEngine(
-            static call => call.RawAsync("HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"), isTcp: true)
+            static call => call.RawAsync("HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n"),
+            isTcp: true
+        )
         {
             HangsOnVersion = true,
         };
@@ -161,12 +166,16 @@ public sealed class EngineTlsTests : IDisposable
         }
 
         await using var executor = new DockerExecutor(
-            new DockerExecutorOptions { Endpoint = new Uri("tcp://localhost"), CertificateDirectory = directory });
+            new DockerExecutorOptions { Endpoint = new Uri("tcp://localhost"), CertificateDirectory = directory }
+        );
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => executor.DescribeAsync(Cancel));
         Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
         Assert.Contains(
-            $"cannot use the certificates for the Docker Engine in {directory}: {text}", error.Message, StringComparison.Ordinal);
+            $"cannot use the certificates for the Docker Engine in {directory}: {text}",
+            error.Message,
+            StringComparison.Ordinal
+        );
     }
 
     public void Dispose()
@@ -182,18 +191,20 @@ public sealed class EngineTlsTests : IDisposable
         return error.Message;
     }
 
-    private FakeEngine Engine(Action<string?>? caller = null, string name = "localhost") => new(
-        static call => call.JsonAsync("""{"Name":"host","NCPU":2}"""),
-        tls: new SslServerAuthenticationOptions
-        {
-            ServerCertificate = _authority.Issue(name),
-            ClientCertificateRequired = true,
-            RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+    private FakeEngine Engine(Action<string?>? caller = null, string name = "localhost") =>
+        new(
+            static call => call.JsonAsync("""{"Name":"host","NCPU":2}"""),
+            tls: new SslServerAuthenticationOptions
             {
-                caller?.Invoke(certificate?.Subject);
-                return certificate is not null;
-            },
-        });
+                ServerCertificate = _authority.Issue(name),
+                ClientCertificateRequired = true,
+                RemoteCertificateValidationCallback = (_, certificate, _, _) =>
+                {
+                    caller?.Invoke(certificate?.Subject);
+                    return certificate is not null;
+                },
+            }
+        );
 
     private void PutAuthority(TestAuthority authority) =>
         File.WriteAllText(Path.Combine(_directory, "ca.pem"), authority.Certificate.ExportCertificatePem());
@@ -211,7 +222,8 @@ public sealed class EngineTlsTests : IDisposable
         string script = Path.Combine(ExecutorsDocumentTests.Root, "eng", "docker.sh");
         var start = new ProcessStartInfo("bash", ["-c", $". '{script}'; engine_curl '{fake.Endpoint.OriginalString}' /info"])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
             Environment = { ["DOCKER_TLS_VERIFY"] = "1", ["DOCKER_CERT_PATH"] = _directory },
         };
         using Process curl = Process.Start(start)!;

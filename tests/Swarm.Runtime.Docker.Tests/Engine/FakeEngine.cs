@@ -44,7 +44,13 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     private string SocketPath => Path.Combine(_directory, "s");
 
-    public DockerExecutorOptions Options() => new() { Endpoint = Endpoint, NodeId = "node", ReconnectDelay = TimeSpan.FromMilliseconds(10) };
+    public DockerExecutorOptions Options() =>
+        new()
+        {
+            Endpoint = Endpoint,
+            NodeId = "node",
+            ReconnectDelay = TimeSpan.FromMilliseconds(10),
+        };
 
     public void Open()
     {
@@ -136,7 +142,10 @@ internal sealed class FakeCall
         Version = target[0].StartsWith("/v1.", StringComparison.Ordinal) ? target[0].Split('/')[1] : null;
         Path = Version is null ? target[0] : target[0][(Version.Length + 1)..];
         Query = target.Length > 1 ? WebUtility.UrlDecode(target[1]) : "";
-        Headers = lines.Skip(1).Select(static line => line.Split(':', 2)).Where(static pair => pair.Length == 2)
+        Headers = lines
+            .Skip(1)
+            .Select(static line => line.Split(':', 2))
+            .Where(static pair => pair.Length == 2)
             .GroupBy(static pair => pair[0].Trim(), static pair => pair[1].Trim(), StringComparer.OrdinalIgnoreCase)
             .ToDictionary(static header => header.Key, static header => string.Join('\n', header), StringComparer.OrdinalIgnoreCase);
     }
@@ -178,8 +187,7 @@ internal sealed class FakeCall
                 size = int.Parse(line.Trim(), NumberStyles.HexNumber, CultureInfo.InvariantCulture);
                 call.Body += await TakeAsync(stream, size, stop);
                 await WaitUntilAsync(stream, "\r\n", stop);
-            }
-            while (size > 0);
+            } while (size > 0);
         }
 
         return call;
@@ -187,8 +195,10 @@ internal sealed class FakeCall
 
     public Task NoContentAsync() => RawAsync("HTTP/1.1 204 X\r\nConnection: close\r\n\r\n");
 
-    public Task JsonAsync(string body, int status = 200) => RawAsync(
-        $"HTTP/1.1 {status} X\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}");
+    public Task JsonAsync(string body, int status = 200) =>
+        RawAsync(
+            $"HTTP/1.1 {status} X\r\nContent-Type: application/json\r\nConnection: close\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n\r\n{body}"
+        );
 
     public Task RejectAsync(int status, string message) => JsonAsync($$"""{"message":"{{message}}"}""", status);
 

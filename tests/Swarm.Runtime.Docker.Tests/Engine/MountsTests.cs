@@ -10,19 +10,29 @@ public class MountsTests
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static Api.Mount Bind => new() { Type = MountType.Bind, Source = "/missing", Target = "/x", Readonly = true };
+    private static Api.Mount Bind =>
+        new()
+        {
+            Type = MountType.Bind,
+            Source = "/missing",
+            Target = "/x",
+            Readonly = true,
+        };
 
-    private static Api.Mount Memory => new()
-    {
-        Type = MountType.Tmpfs, Target = "/m",
-        TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 4096, Options = """[["noexec"],["uid","bad"]]""" },
-    };
+    private static Api.Mount Memory =>
+        new()
+        {
+            Type = MountType.Tmpfs,
+            Target = "/m",
+            TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 4096, Options = """[["noexec"],["uid","bad"]]""" },
+        };
 
     [Fact]
     public async Task Prepare_OptionOfMemoryThatTheEngineRejects_IsTheReason()
     {
-        await using FakeEngine fake = Engine(
-            "1.46", static call => call.RejectAsync(400, "invalid mount config for type tmpfs: bad option uid"));
+        await using FakeEngine fake = Engine("1.46", static call =>
+            call.RejectAsync(400, "invalid mount config for type tmpfs: bad option uid")
+        );
 
         Assert.Equal("invalid mount config for type tmpfs: bad option uid", await ErrorAsync(fake, Memory));
         JsonElement mount = Created(fake).GetProperty("HostConfig").GetProperty("Mounts")[0];
@@ -37,7 +47,8 @@ public class MountsTests
 
         Assert.Equal(
             "options of a tmpfs mount needs Docker Engine API 1.46 or newer, but this node uses API 1.45",
-            await ErrorAsync(fake, Memory));
+            await ErrorAsync(fake, Memory)
+        );
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 
@@ -104,25 +115,31 @@ public class MountsTests
         return body.RootElement.Clone();
     }
 
-    private static FakeEngine Engine(string version, Func<FakeCall, Task> create) => new(call => (call.Method, call.Path) switch
-    {
-        (_, "/containers/create") => create(call),
-        (_, "/images/create") => call.JsonAsync("{}"),
-        (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Id":"sha256:1"}"""),
-        _ => call.RejectAsync(404, "no such thing"),
-    })
-    {
-        ApiVersion = version,
-    };
+    private static FakeEngine Engine(string version, Func<FakeCall, Task> create) =>
+        new(call =>
+            (call.Method, call.Path) switch
+            {
+                (_, "/containers/create") => create(call),
+                (_, "/images/create") => call.JsonAsync("{}"),
+                (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Id":"sha256:1"}"""),
+                _ => call.RejectAsync(404, "no such thing"),
+            }
+        )
+        {
+            ApiVersion = version,
+        };
 
     private static async Task PrepareAsync(FakeEngine fake, Api.Mount mount)
     {
         await using var executor = new DockerExecutor(fake.Options());
-        await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task(s =>
-        {
-            s.Mounts.Add(mount);
-            s.StopGracePeriod = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromSeconds(7.5));
-        }));
+        await using ITaskController controller = OneContainer.ControllerOf(
+            executor,
+            OneContainer.Task(s =>
+            {
+                s.Mounts.Add(mount);
+                s.StopGracePeriod = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromSeconds(7.5));
+            })
+        );
         await controller.PrepareAsync(Cancel);
     }
 

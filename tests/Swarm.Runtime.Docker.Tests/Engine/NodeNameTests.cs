@@ -38,13 +38,25 @@ public class NodeNameTests
         });
         await using var executor = new DockerExecutor(fake.Options());
         await executor.DescribeAsync(Cancel);
-        await executor.ConfigureAsync(new Node { Id = "node", Description = new NodeDescription { Hostname = "named" } }, Cancel);
+        await executor.ConfigureAsync(
+            new Node
+            {
+                Id = "node",
+                Description = new NodeDescription { Hostname = "named" },
+            },
+            Cancel
+        );
         await using ITaskController controller = OneContainer.ControllerOf(
-            executor, OneContainer.Task(static s => s.Env.Add("WHERE={{.Node.Hostname}} {{.Node.Platform.Architecture}}")));
+            executor,
+            OneContainer.Task(static s => s.Env.Add("WHERE={{.Node.Hostname}} {{.Node.Platform.Architecture}}"))
+        );
 
         await controller.PrepareAsync(Cancel);
 
         Assert.Contains(
-            "\"WHERE=named x86_64\"", Assert.Single(fake.Calls, static call => call.Path == "/containers/create").Body, StringComparison.Ordinal);
+            "\"WHERE=named x86_64\"",
+            Assert.Single(fake.Calls, static call => call.Path == "/containers/create").Body,
+            StringComparison.Ordinal
+        );
     }
 }

@@ -34,8 +34,9 @@ public sealed class ReconcileTests : IDisposable
     public async Task Reconcile_UnknownContainerCannotBeRead_IsStoppedAndRemoved()
     {
         _containers["old"] = null;
-        await using var fake = new FakeEngine(
-            call => call.Path == "/containers/old/json" ? call.RejectAsync(500, "the layer is damaged") : AnswerAsync(call));
+        await using var fake = new FakeEngine(call =>
+            call.Path == "/containers/old/json" ? call.RejectAsync(500, "the layer is damaged") : AnswerAsync(call)
+        );
         await using var executor = new DockerExecutor(fake.Options());
 
         await executor.ReconcileAsync([], Cancel);
@@ -65,8 +66,17 @@ public sealed class ReconcileTests : IDisposable
     [Fact]
     public async Task Reconcile_FilesOfOldTasks_AreDeletedOthersStay()
     {
-        string own = Path.Combine(_directory, "node"), other = Path.Combine(_directory, "node2");
-        foreach (string path in new[] { Path.Combine(own, "old"), Path.Combine(own, "known"), Path.Combine(other, "old"), Path.Combine(own, "not.ours") })
+        string own = Path.Combine(_directory, "node"),
+            other = Path.Combine(_directory, "node2");
+        foreach (
+            string path in new[]
+            {
+                Path.Combine(own, "old"),
+                Path.Combine(own, "known"),
+                Path.Combine(other, "old"),
+                Path.Combine(own, "not.ours"),
+            }
+        )
         {
             Directory.CreateDirectory(path);
             await File.WriteAllTextAsync(Path.Combine(path, "0"), "secret", Cancel);
@@ -157,11 +167,13 @@ public sealed class ReconcileTests : IDisposable
                 break;
             case ("GET", "json") when path.Length == 3:
                 await call.JsonAsync(
-                    JsonSerializer.Serialize(_containers.Keys.Select(static id => new { Id = id, Labels = OneContainer.Labels(id) })));
+                    JsonSerializer.Serialize(_containers.Keys.Select(static id => new { Id = id, Labels = OneContainer.Labels(id) }))
+                );
                 break;
             case ("GET", "json"):
                 await call.JsonAsync(
-                    OneContainer.Inspection(OneContainer.Running, stopTimeout: _containers[path[2]], id: path[2], taskId: path[2]));
+                    OneContainer.Inspection(OneContainer.Running, stopTimeout: _containers[path[2]], id: path[2], taskId: path[2])
+                );
                 break;
             case ("DELETE", var id):
                 _containers.TryRemove(id, out _);

@@ -22,7 +22,16 @@ public sealed class ExecTests
             await call.RawAsync($"\u0001\0\0\0\0\0\0{(char)input.Length}{input}\u0002\0\0\0\0\0\0\u0004oops");
         });
         await using var executor = new DockerExecutor(fake.Options());
-        await using ITaskExec exec = await StartAsync(executor, new ExecStart { Command = { "cat" }, Env = { "A=1" }, User = "me", Dir = "/d" });
+        await using ITaskExec exec = await StartAsync(
+            executor,
+            new ExecStart
+            {
+                Command = { "cat" },
+                Env = { "A=1" },
+                User = "me",
+                Dir = "/d",
+            }
+        );
 
         await exec.WriteInputAsync("some "u8.ToArray(), Cancel);
         await exec.WriteInputAsync("input"u8.ToArray(), Cancel);
@@ -43,7 +52,11 @@ public sealed class ExecTests
             await call.RawAsync($"got {await call.ReadTextAsync(3)}");
         });
         await using var executor = new DockerExecutor(fake.Options());
-        var start = new ExecStart { Command = { "sh" }, TerminalSize = new TerminalSize { Rows = 24, Columns = 80 } };
+        var start = new ExecStart
+        {
+            Command = { "sh" },
+            TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
+        };
         await using ITaskExec exec = await StartAsync(executor, start);
 
         await exec.ResizeAsync(new TerminalSize { Rows = 50, Columns = 132 }, Cancel);
@@ -51,7 +64,10 @@ public sealed class ExecTests
         await exec.CloseInputAsync(Cancel); // Ctrl-D
 
         Assert.Equal([(LogStream.Stdout, "got ls\u0004")], await ReadAsync(exec));
-        Assert.Equal("""{"Detach":false,"Tty":true,"ConsoleSize":[24,80]}""", fake.Calls.Single(static c => c.Path == "/exec/e1/start").Body);
+        Assert.Equal(
+            """{"Detach":false,"Tty":true,"ConsoleSize":[24,80]}""",
+            fake.Calls.Single(static c => c.Path == "/exec/e1/start").Body
+        );
         Assert.Equal(["h=24&w=80", "h=50&w=132"], fake.Calls.Where(static c => c.Path == "/exec/e1/resize").Select(static c => c.Query));
     }
 
@@ -66,7 +82,8 @@ public sealed class ExecTests
                 await call.RawAsync(Upgraded);
                 await call.HangAsync();
             },
-            signals);
+            signals
+        );
         await using var executor = new DockerExecutor(fake.Options());
         ITaskExec exec = await StartAsync(executor, new ExecStart { Command = { "sleep", "1000" }, User = "me" });
 
@@ -102,15 +119,20 @@ public sealed class ExecTests
     }
 
     [Theory]
-    [InlineData("""{"cpu_stats":{"cpu_usage":{"total_usage":2500000000}},"memory_stats":{"usage":5000,"stats":{"inactive_file":1000}}}""", 4000L)]
+    [InlineData(
+        """{"cpu_stats":{"cpu_usage":{"total_usage":2500000000}},"memory_stats":{"usage":5000,"stats":{"inactive_file":1000}}}""",
+        4000L
+    )]
     [InlineData(
         """{"cpu_stats":{"cpu_usage":{"total_usage":2500000000}},"memory_stats":{"usage":5000,"stats":{"inactive_file":0,"total_inactive_file":2000}}}""",
-        3000L)]
+        3000L
+    )]
     [InlineData("""{"cpu_stats":{"cpu_usage":{"total_usage":0}},"memory_stats":{}}""", null)]
     public async Task Measure_Container_DoesNotCountFilesThatTheKernelCanRemove(string stats, long? memory)
     {
-        await using var fake = new FakeEngine(
-            call => call.JsonAsync(call.Path == "/containers/c1/stats" ? stats : OneContainer.Inspection(OneContainer.Running)));
+        await using var fake = new FakeEngine(call =>
+            call.JsonAsync(call.Path == "/containers/c1/stats" ? stats : OneContainer.Inspection(OneContainer.Running))
+        );
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
 

@@ -15,9 +15,18 @@ public sealed class CompleteArchiveTests
     public async Task Write_AnotherImageHasTheMissingLayerWithAnotherName_ManifestNamesIt()
     {
         byte[] archive = Create(
-            ("program.tar", "new"), ("config", Config), ("manifest.json", Manifest("system.tar", "program.tar")), ("index.json", "{}"), ("oci-layout", "{}"));
-        byte[] other = Create(("old", "old"), ("system", "system"), ("other", Config.Replace("program", "old", StringComparison.Ordinal)),
-            ("manifest.json", Manifest("system", "old").Replace("config", "other", StringComparison.Ordinal)));
+            ("program.tar", "new"),
+            ("config", Config),
+            ("manifest.json", Manifest("system.tar", "program.tar")),
+            ("index.json", "{}"),
+            ("oci-layout", "{}")
+        );
+        byte[] other = Create(
+            ("old", "old"),
+            ("system", "system"),
+            ("other", Config.Replace("program", "old", StringComparison.Ordinal)),
+            ("manifest.json", Manifest("system", "old").Replace("config", "other", StringComparison.Ordinal))
+        );
 
         Dictionary<string, string> complete = await CompleteAsync(archive, other);
 
@@ -31,12 +40,25 @@ public sealed class CompleteArchiveTests
     public async Task Write_AnotherImageHasTheSameFile_IndexStays()
     {
         byte[] archive = Create(
-            ("index.json", "{}"), ("manifest.json", Manifest("system", "program")), ("oci-layout", "{}"), ("program", "new"), ("config", Config));
-        byte[] other = Create(("system", "system"), ("config", Config), ("manifest.json", Manifest("system", "program")), ("index.json", """{"other":1}"""));
+            ("index.json", "{}"),
+            ("manifest.json", Manifest("system", "program")),
+            ("oci-layout", "{}"),
+            ("program", "new"),
+            ("config", Config)
+        );
+        byte[] other = Create(
+            ("system", "system"),
+            ("config", Config),
+            ("manifest.json", Manifest("system", "program")),
+            ("index.json", """{"other":1}""")
+        );
 
         Dictionary<string, string> complete = await CompleteAsync(archive, other);
 
-        Assert.Equal(["config", "index.json", "manifest.json", "oci-layout", "program", "system"], complete.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            ["config", "index.json", "manifest.json", "oci-layout", "program", "system"],
+            complete.Keys.Order(StringComparer.Ordinal)
+        );
         Assert.Equal(("{}", Manifest("system", "program")), (complete["index.json"], complete["manifest.json"]));
     }
 
@@ -44,8 +66,16 @@ public sealed class CompleteArchiveTests
     public async Task Write_LayersOfSeveralImages_AreAdded()
     {
         byte[] archive = Create(("config", Config), ("manifest.json", Manifest("system", "program")));
-        byte[] first = Create(("system", "1"), ("config", """{"rootfs":{"diff_ids":["sha256:system"]}}"""), ("manifest.json", Manifest("system")));
-        byte[] second = Create(("program", "2"), ("config", """{"rootfs":{"diff_ids":["sha256:program"]}}"""), ("manifest.json", Manifest("program")));
+        byte[] first = Create(
+            ("system", "1"),
+            ("config", """{"rootfs":{"diff_ids":["sha256:system"]}}"""),
+            ("manifest.json", Manifest("system"))
+        );
+        byte[] second = Create(
+            ("program", "2"),
+            ("config", """{"rootfs":{"diff_ids":["sha256:program"]}}"""),
+            ("manifest.json", Manifest("program"))
+        );
 
         Dictionary<string, string> complete = await CompleteAsync(archive, first, second);
 
@@ -106,7 +136,9 @@ public sealed class CompleteArchiveTests
         {
             foreach ((string name, string text) in files)
             {
-                writer.WriteEntry(new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(Encoding.UTF8.GetBytes(text)) });
+                writer.WriteEntry(
+                    new PaxTarEntry(TarEntryType.RegularFile, name) { DataStream = new MemoryStream(Encoding.UTF8.GetBytes(text)) }
+                );
             }
         }
 

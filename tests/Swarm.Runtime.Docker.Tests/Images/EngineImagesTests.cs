@@ -52,9 +52,13 @@ public sealed class EngineImagesTests
     [Fact]
     public async Task List_WithLayers_HasTheLayersOfEachImage()
     {
-        await using var fake = new FakeEngine(static call => call.JsonAsync(call.Path == "/images/json"
-            ? """[{"Id":"sha256:1","RepoTags":["web:1.4"],"Size":1,"Created":1700000000}]"""
-            : """{"Id":"sha256:1","RootFS":{"Type":"layers","Layers":["sha256:a","sha256:b"]}}"""));
+        await using var fake = new FakeEngine(static call =>
+            call.JsonAsync(
+                call.Path == "/images/json"
+                    ? """[{"Id":"sha256:1","RepoTags":["web:1.4"],"Size":1,"Created":1700000000}]"""
+                    : """{"Id":"sha256:1","RootFS":{"Type":"layers","Layers":["sha256:a","sha256:b"]}}"""
+            )
+        );
         await using var executor = new DockerExecutor(fake.Options());
 
         NodeImage image = Assert.Single(await executor.Images.ListAsync(withLayers: true, cancellationToken: Cancel));
@@ -93,9 +97,11 @@ public sealed class EngineImagesTests
     [Fact]
     public async Task Load_LayerIsMissing_FailsWithTheReasonOfTheEngine()
     {
-        await using var fake = new FakeEngine(static call => call.JsonAsync(call.Path == "/info"
-            ? "{}"
-            : """{"stream":"Error unpacking image web:1.4: not found\nLoaded image: web:1.4\n"}"""));
+        await using var fake = new FakeEngine(static call =>
+            call.JsonAsync(
+                call.Path == "/info" ? "{}" : """{"stream":"Error unpacking image web:1.4: not found\nLoaded image: web:1.4\n"}"""
+            )
+        );
         await using var executor = new DockerExecutor(fake.Options());
         using var archive = new MemoryStream(new byte[3]);
 
@@ -124,7 +130,10 @@ public sealed class EngineImagesTests
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => executor.Images.LoadAsync(archive, Cancel));
 
-        Assert.Equal((SwarmErrorCode.InvalidArgument, "the Docker Engine cannot load the archive: unexpected EOF"), (error.Code, error.Message));
+        Assert.Equal(
+            (SwarmErrorCode.InvalidArgument, "the Docker Engine cannot load the archive: unexpected EOF"),
+            (error.Code, error.Message)
+        );
     }
 
     [Theory]
@@ -156,8 +165,9 @@ public sealed class EngineImagesTests
         await using var fake = new FakeEngine(static call => call.RejectAsync(409, "conflict: container 12 is using it"));
         await using var executor = new DockerExecutor(fake.Options());
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(
-            () => executor.Images.RemoveAsync("web:1.4", cancellationToken: Cancel));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            executor.Images.RemoveAsync("web:1.4", cancellationToken: Cancel)
+        );
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
         Assert.Contains("container 12 is using it", error.Message, StringComparison.Ordinal);

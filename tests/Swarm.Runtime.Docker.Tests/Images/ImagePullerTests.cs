@@ -32,7 +32,8 @@ public class ImagePullerTests
 
                 await call.HangAsync();
             },
-            isLocal: true);
+            isLocal: true
+        );
 
         await PrepareAsync(fake, stall: Stall);
         Assert.Single(fake.Calls, static call => call.Path == "/containers/create");
@@ -45,7 +46,8 @@ public class ImagePullerTests
 
         Assert.Equal(
             "image busybox:latest does not exist on this node and cannot be pulled: no response from the registry within 2 s",
-            await ErrorAsync(fake, Stall));
+            await ErrorAsync(fake, Stall)
+        );
     }
 
     [Fact]
@@ -54,7 +56,9 @@ public class ImagePullerTests
         await using FakeEngine fake = Engine(FailAsync, isLocal: false);
 
         Assert.Equal(
-            "image busybox:latest does not exist on this node and cannot be pulled: toomanyrequests: slow down", await ErrorAsync(fake));
+            "image busybox:latest does not exist on this node and cannot be pulled: toomanyrequests: slow down",
+            await ErrorAsync(fake)
+        );
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 
@@ -76,7 +80,8 @@ public class ImagePullerTests
                 await call.BeginAsync();
                 await call.ChunkAsync("{\"status\":\"Pulling\"}\r\n");
             },
-            isLocal: true);
+            isLocal: true
+        );
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => PrepareAsync(fake));
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
@@ -141,7 +146,8 @@ public class ImagePullerTests
         await call.BeginAsync();
         await call.ChunkAsync("{\"status\":\"Pulling\"}\r\n");
         await call.ChunkAsync(
-            "{\"errorDetail\":{\"message\":\"toomanyrequests: slow down\"},\"error\":\"toomanyrequests: slow down\"}\r\n");
+            "{\"errorDetail\":{\"message\":\"toomanyrequests: slow down\"},\"error\":\"toomanyrequests: slow down\"}\r\n"
+        );
         await call.EndAsync();
     }
 
@@ -152,13 +158,18 @@ public class ImagePullerTests
         await call.EndAsync();
     }
 
-    private static FakeEngine Engine(Func<FakeCall, Task> pull, bool isLocal) => new(call => (call.Method, call.Path) switch
-    {
-        (_, "/images/create") => pull(call),
-        (_, "/containers/create") => call.JsonAsync("""{"Id":"c1"}""", 201),
-        (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) && isLocal => call.JsonAsync("""{"Id":"sha256:1"}"""),
-        _ => call.RejectAsync(404, "no such thing"),
-    });
+    private static FakeEngine Engine(Func<FakeCall, Task> pull, bool isLocal) =>
+        new(call =>
+            (call.Method, call.Path) switch
+            {
+                (_, "/images/create") => pull(call),
+                (_, "/containers/create") => call.JsonAsync("""{"Id":"c1"}""", 201),
+                (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) && isLocal => call.JsonAsync(
+                    """{"Id":"sha256:1"}"""
+                ),
+                _ => call.RejectAsync(404, "no such thing"),
+            }
+        );
 
     private static async Task PrepareAsync(FakeEngine fake, string auth = "", TimeSpan? stall = null, string? image = null)
     {
@@ -171,7 +182,8 @@ public class ImagePullerTests
             {
                 s.PullOptions = new Api.ContainerSpec.Types.PullOptions { RegistryAuth = auth };
                 s.Image = image ?? s.Image;
-            }));
+            })
+        );
         await controller.PrepareAsync(Cancel).WaitAsync(TestLimits.Hang, Cancel);
     }
 

@@ -58,8 +58,21 @@ public class LineSplitterTests
 
         Assert.Equal([text, "next"], lines.Select(Text));
         Assert.Equal(5, lines[0].Timestamp.Second);
-        Assert.Equal([text[..Chunk], text[Chunk..], "next"], Split($"{sent}{T2}next\n").Select(Text).Where(static t => t.Length > 0).Aggregate(
-            new List<string> { "", "", "" }, (sum, t) => { sum[t == "next" ? 2 : sum[0].Length < Chunk ? 0 : 1] += t; return sum; }));
+        Assert.Equal(
+            [text[..Chunk], text[Chunk..], "next"],
+            Split($"{sent}{T2}next\n")
+                .Select(Text)
+                .Where(static t => t.Length > 0)
+                .Aggregate(new List<string> { "", "", "" }, (sum, t) =>
+                {
+                    sum[
+                        t == "next" ? 2
+                        : sum[0].Length < Chunk ? 0
+                        : 1
+                    ] += t;
+                    return sum;
+                })
+        );
     }
 
     [Fact]
@@ -78,7 +91,9 @@ public class LineSplitterTests
 
         Assert.Equal(["text=1 x", "none"], lines.Select(Text));
         Assert.Equal(
-            [new LogAttr { Key = "com.example.tier", Value = "front end" }, new LogAttr { Key = "MODE", Value = "a=b" }], lines[0].Details!);
+            [new LogAttr { Key = "com.example.tier", Value = "front end" }, new LogAttr { Key = "MODE", Value = "a=b" }],
+            lines[0].Details!
+        );
         Assert.Null(lines[1].Details);
     }
 

@@ -54,17 +54,20 @@ public class LogReadingTests
     public async Task Read_FollowAndTheEngineIsLost_GoesOnWhereItWas()
     {
         int readings = 0;
-        await using FakeEngine fake = Engine(async call =>
-        {
-            bool again = Interlocked.Increment(ref readings) > 1;
-            await call.BeginAsync();
-            await call.ChunkAsync(Frame(1, Line(1, "first")));
-            if (again)
+        await using FakeEngine fake = Engine(
+            async call =>
             {
-                await call.ChunkAsync(Frame(1, Line(2, "second")));
-                await call.EndAsync();
-            }
-        }, () => readings > 1 ? OneContainer.Ended() : OneContainer.Running);
+                bool again = Interlocked.Increment(ref readings) > 1;
+                await call.BeginAsync();
+                await call.ChunkAsync(Frame(1, Line(1, "first")));
+                if (again)
+                {
+                    await call.ChunkAsync(Frame(1, Line(2, "second")));
+                    await call.EndAsync();
+                }
+            },
+            () => readings > 1 ? OneContainer.Ended() : OneContainer.Running
+        );
 
         Assert.Equal(["first", "second"], (await ReadAsync(fake, follow: true)).Select(Text));
         FakeCall last = fake.Calls.Last(static call => call.Path.EndsWith("/logs", StringComparison.Ordinal));
@@ -82,11 +85,13 @@ public class LogReadingTests
                 await call.ChunkAsync("00000Z  two\r\n");
                 await call.EndAsync();
             },
-            tty: true);
+            tty: true
+        );
 
         Assert.Equal(
             [(LogStream.Stdout, "one\r"), (LogStream.Stdout, "two\r")],
-            (await ReadAsync(fake)).Select(static line => (line.Stream, Text(line))));
+            (await ReadAsync(fake)).Select(static line => (line.Stream, Text(line)))
+        );
     }
 
     [Fact]
@@ -108,30 +113,32 @@ public class LogReadingTests
         return [stream, 0, 0, 0, 0, 0, 0, (byte)data.Length, .. data];
     }
 
-    private static FakeEngine Engine(Func<FakeCall, Task> logs, Func<object>? state = null, bool tty = false) => new(async call =>
-    {
-        if (call.Path.EndsWith("/logs", StringComparison.Ordinal))
+    private static FakeEngine Engine(Func<FakeCall, Task> logs, Func<object>? state = null, bool tty = false) =>
+        new(async call =>
         {
-            await logs(call);
-        }
-        else if (call.Path == "/events")
-        {
-            await call.BeginAsync();
-            await call.HangAsync();
-        }
-        else
-        {
-            await call.JsonAsync(OneContainer.Inspection(state?.Invoke() ?? OneContainer.Ended(), tty));
-        }
-    });
+            if (call.Path.EndsWith("/logs", StringComparison.Ordinal))
+            {
+                await logs(call);
+            }
+            else if (call.Path == "/events")
+            {
+                await call.BeginAsync();
+                await call.HangAsync();
+            }
+            else
+            {
+                await call.JsonAsync(OneContainer.Inspection(state?.Invoke() ?? OneContainer.Ended(), tty));
+            }
+        });
 
     private static async Task<List<TaskLogLine>> ReadAsync(FakeEngine fake, bool follow = false, List<TaskLogLine>? lines = null)
     {
         lines ??= [];
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
-        await foreach (TaskLogLine line in ((ITaskLogSource)controller).ReadLogsAsync(
-            new LogSubscriptionOptions { Follow = follow }, Cancel))
+        await foreach (
+            TaskLogLine line in ((ITaskLogSource)controller).ReadLogsAsync(new LogSubscriptionOptions { Follow = follow }, Cancel)
+        )
         {
             lines.Add(line);
         }

@@ -30,24 +30,30 @@ internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITas
 
     ITaskNetworks ITaskDependencies.Networks => this;
 
-    public static ContainerNetwork Of(string name, int number, params string[] addresses) => new(
-        name + "-id", name, "swarm-n1", [IPNetwork.Parse($"10.0.{number}.0/24")])
-    {
-        Gateways = [IPAddress.Parse($"10.0.{number}.1")],
-        Options = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["id"] = name + "-id" },
-        Addresses = [.. addresses.Select(IPAddress.Parse)],
-        DnsServers = [IPAddress.Parse($"10.0.{number}.2")],
-    };
+    public static ContainerNetwork Of(string name, int number, params string[] addresses) =>
+        new(name + "-id", name, "swarm-n1", [IPNetwork.Parse($"10.0.{number}.0/24")])
+        {
+            Gateways = [IPAddress.Parse($"10.0.{number}.1")],
+            Options = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["id"] = name + "-id" },
+            Addresses = [.. addresses.Select(IPAddress.Parse)],
+            DnsServers = [IPAddress.Parse($"10.0.{number}.2")],
+        };
 
     /// <summary>Adds the networks to a task, as managers do.</summary>
     public static ClusterTask Join(ClusterTask task, params ContainerNetwork[] joined)
     {
-        task.Networks.AddRange(joined.Select(static n => new NetworkAttachment
-        {
-            Network = new Network { Id = n.Id, Spec = new NetworkSpec { Annotations = new Annotations { Name = n.Name } } },
-            Addresses = { n.Addresses.Select(static a => $"{a}/24") },
-            Aliases = { "alias" },
-        }));
+        task.Networks.AddRange(
+            joined.Select(static n => new NetworkAttachment
+            {
+                Network = new Network
+                {
+                    Id = n.Id,
+                    Spec = new NetworkSpec { Annotations = new Annotations { Name = n.Name } },
+                },
+                Addresses = { n.Addresses.Select(static a => $"{a}/24") },
+                Aliases = { "alias" },
+            })
+        );
         return task;
     }
 
@@ -64,8 +70,10 @@ internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITas
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(null);
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<ContainerNetwork>>([.. networks.Where(n => task.Networks.Any(t => t.Network.Id == n.Id))]);
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([.. networks.Where(n => task.Networks.Any(t => t.Network.Id == n.Id))]);
 
     public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {

@@ -36,7 +36,10 @@ public class EngineNetworkPlannerTests
     {
         NetworkResponse existing = Created(_back);
 
-        Assert.Equal(new EngineNetworkPlan("back"), Plan(_back with { Addresses = [IPAddress.Parse("10.0.1.9")], DnsServers = [] }, existing));
+        Assert.Equal(
+            new EngineNetworkPlan("back"),
+            Plan(_back with { Addresses = [IPAddress.Parse("10.0.1.9")], DnsServers = [] }, existing)
+        );
     }
 
     [Fact]
@@ -62,7 +65,10 @@ public class EngineNetworkPlannerTests
         NetworkResponse old = Created(ClusterNetworks.Of("back", 7));
 
         Assert.Equal(new EngineNetworkPlan("back-swarm-n1"), Plan(task, renamed, old));
-        Assert.Equal(new EngineNetworkPlan("back-swarm-n1"), EngineNetworkPlanner.Plan(users, "node", [renamed, old], new HashSet<string> { "old" }));
+        Assert.Equal(
+            new EngineNetworkPlan("back-swarm-n1"),
+            EngineNetworkPlanner.Plan(users, "node", [renamed, old], new HashSet<string> { "old" })
+        );
         Assert.Equal(("back", "old"), (Plan(users, renamed, old).Name, Plan(users, renamed, old).Replaces));
         Assert.Equal("back", Plan(users, renamed).Create.Name);
 
@@ -79,15 +85,21 @@ public class EngineNetworkPlannerTests
 
         Assert.Equal(("back-swarm-n1", (string?)null), (Plan(_back, users).Name, Plan(_back, users).Replaces));
         Assert.Equal(("back-swarm-n1", (string?)null), (Plan(_back, otherNodes).Name, Plan(_back, otherNodes).Replaces));
-        TaskControllerException error = Assert.Throws<TaskControllerException>(
-            () => Plan(_back, users, new NetworkResponse { ID = "v", Name = "back-swarm-n1" }));
+        TaskControllerException error = Assert.Throws<TaskControllerException>(() =>
+            Plan(_back, users, new NetworkResponse { ID = "v", Name = "back-swarm-n1" })
+        );
         Assert.Contains("other networks named back and back-swarm-n1", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Plan_DriverOfTheEngine_KeepsTheNetworksOfUsers()
     {
-        NetworkResponse users = new() { ID = "u", Name = "back", Driver = "bridge" };
+        NetworkResponse users = new()
+        {
+            ID = "u",
+            Name = "back",
+            Driver = "bridge",
+        };
         ContainerNetwork local = new("id", "back", "bridge", []) { Definition = new NetworkSpec() };
 
         Assert.Equal(("back-bridge", (string?)null), (Plan(local, users).Name, Plan(local, users).Replaces));
@@ -101,7 +113,9 @@ public class EngineNetworkPlannerTests
         ContainerNetwork local = new("id", "lan", "macvlan", []) { Definition = new NetworkSpec { Network = "settings" } };
         var source = new NetworkResponse
         {
-            Name = "settings", ConfigOnly = true, Options = new Dictionary<string, string> { ["parent"] = "eth0" },
+            Name = "settings",
+            ConfigOnly = true,
+            Options = new Dictionary<string, string> { ["parent"] = "eth0" },
             IPAM = new IPAM { Config = [new IPAMConfig { Subnet = "192.168.1.0/24", IPRange = "192.168.1.64/28" }] },
         };
 
@@ -126,6 +140,11 @@ public class EngineNetworkPlannerTests
     private static NetworkResponse Created(ContainerNetwork network, string node = "node")
     {
         NetworksCreateParameters create = EngineNetworkPlanner.Plan(network, node, [], new HashSet<string>()).Create;
-        return new NetworkResponse { ID = "old", Name = create.Name, Labels = create.Labels };
+        return new NetworkResponse
+        {
+            ID = "old",
+            Name = create.Name,
+            Labels = create.Labels,
+        };
     }
 }

@@ -81,13 +81,15 @@ public class EngineNetworkSyncTests
             """;
         var engine = new EngineWithNetworks();
         engine.Add("back");
-        await using var fake = new FakeEngine(call => call.Path switch
-        {
-            "/containers/users/json" => call.JsonAsync(users),
-            "/containers/users/start" => call.NoContentAsync(),
-            "/networks/create" when isRejected && !engine.Names.Contains("back") => call.RejectAsync(500, "no space left on device"),
-            _ => engine.AnswerAsync(call),
-        });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/containers/users/json" => call.JsonAsync(users),
+                "/containers/users/start" => call.NoContentAsync(),
+                "/networks/create" when isRejected && !engine.Names.Contains("back") => call.RejectAsync(500, "no space left on device"),
+                _ => engine.AnswerAsync(call),
+            }
+        );
         using var access = new EngineAccess(fake.Options(), TimeProvider.System);
         using var engineNetworks = new EngineNetworks(access, TimeProvider.System, NullLogger.Instance);
         await using var sync = new EngineNetworkSync(engineNetworks, static () => "node", TimeProvider.System, NullLogger.Instance)
@@ -120,16 +122,21 @@ public class EngineNetworkSyncTests
         var engine = new EngineWithNetworks { Containers = { ["container-of-e1"] = ["back"], ["container-of-e2"] = ["back"] } };
         engine.Add("back", "node", "back-id", "e1", "e2");
         engine.ContainerLabels["container-of-e1"] = new() { ["swarm.owner.node.id"] = "node" };
-        await using var fake = new FakeEngine(call => call.Path switch
-        {
-            "/networks/n0/connect" when error.Length > 0 => call.RejectAsync(500, error),
-            "/containers/container-of-e1/kill" => call.NoContentAsync(),
-            _ => engine.AnswerAsync(call),
-        });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/networks/n0/connect" when error.Length > 0 => call.RejectAsync(500, error),
+                "/containers/container-of-e1/kill" => call.NoContentAsync(),
+                _ => engine.AnswerAsync(call),
+            }
+        );
         await UpdateAsync(fake, new ClusterNetworks { Endpoints = ["e1", "e2"], Disconnected = ["e1"] });
 
         FakeCall[] changes = [.. fake.Calls.Where(static c => c.Method == "POST")];
-        Assert.Equal(["disconnect", "connect", .. error.Length == 0 ? (string[])[] : ["kill"]], changes.Select(static c => c.Path.Split('/')[^1]));
+        Assert.Equal(
+            ["disconnect", "connect", .. error.Length == 0 ? (string[])[] : ["kill"]],
+            changes.Select(static c => c.Path.Split('/')[^1])
+        );
         Assert.All(changes[..2], static c => Assert.Contains("container-of-e1", c.Body, StringComparison.Ordinal));
         Assert.Contains("alias-in-back", changes[1].Body, StringComparison.Ordinal);
     }
@@ -160,12 +167,16 @@ public class EngineNetworkSyncTests
         var engine = new EngineWithNetworks { Driver = "swarm-n1", Containers = { ["users"] = ["back"] } };
         engine.Add("back", "former", "former-id");
         int attempts = 0;
-        await using var fake = new FakeEngine(call => !call.Path.EndsWith("/connect", StringComparison.Ordinal) ? engine.AnswerAsync(call) : ++attempts switch
-        {
-            1 => call.RejectAsync(500, "no manager responds"),
-            2 => Task.CompletedTask, // The engine stops.
-            _ => engine.AnswerAsync(call),
-        });
+        await using var fake = new FakeEngine(call =>
+            !call.Path.EndsWith("/connect", StringComparison.Ordinal)
+                ? engine.AnswerAsync(call)
+                : ++attempts switch
+                {
+                    1 => call.RejectAsync(500, "no manager responds"),
+                    2 => Task.CompletedTask, // The engine stops.
+                    _ => engine.AnswerAsync(call),
+                }
+        );
         var networks = new ClusterNetworks { Driver = "swarm-n1", Networks = [ClusterNetworks.Of("back", 1)] };
 
         await UpdateAsync(fake, networks, times: 5);
@@ -179,7 +190,14 @@ public class EngineNetworkSyncTests
     {
         var engine = new EngineWithNetworks
         {
-            Driver = "swarm-n1", Containers = { ["users"] = ["back"], ["task"] = ["front"], ["stopped"] = ["other"] }, Stopped = ["stopped"],
+            Driver = "swarm-n1",
+            Containers =
+            {
+                ["users"] = ["back"],
+                ["task"] = ["front"],
+                ["stopped"] = ["other"],
+            },
+            Stopped = ["stopped"],
         };
         engine.ContainerLabels["task"] = new() { ["swarm.owner.node.id"] = "node" };
         engine.Add("back", "node", "back-id");
@@ -196,10 +214,18 @@ public class EngineNetworkSyncTests
     [Fact]
     public async Task Update_StoppedContainerOfAUserIsInARemovedNetwork_MovesToTheNewNetworkWithThisName()
     {
-        var engine = new EngineWithNetworks { Driver = "swarm-n1", Containers = { ["stopped"] = ["back"] }, Stopped = ["stopped"] };
+        var engine = new EngineWithNetworks
+        {
+            Driver = "swarm-n1",
+            Containers = { ["stopped"] = ["back"] },
+            Stopped = ["stopped"],
+        };
         engine.Add("back", "node", "old-id");
         await using var fake = new FakeEngine(engine.AnswerAsync);
-        await UpdateAsync(fake, new ClusterNetworks { Driver = "swarm-n1", Networks = [ClusterNetworks.Of("back", 1) with { IsAttachable = true }] });
+        await UpdateAsync(
+            fake,
+            new ClusterNetworks { Driver = "swarm-n1", Networks = [ClusterNetworks.Of("back", 1) with { IsAttachable = true }] }
+        );
 
         Assert.Equal(["back"], engine.Names);
         Assert.Equal(["back"], engine.Containers["stopped"]);
@@ -210,7 +236,11 @@ public class EngineNetworkSyncTests
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } } };
+        var task = new ClusterTask
+        {
+            Id = "t",
+            Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } },
+        };
         Assert.True(executor.CanRun(task));
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
 
@@ -230,14 +260,24 @@ public class EngineNetworkSyncTests
         engine.Add("back", "node", "back-id", "e1");
         await using var fake = new FakeEngine(engine.AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
+        var task = new ClusterTask
+        {
+            Id = "t",
+            Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
+        };
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         var source = (IContainerStatusSource)controller;
         Assert.Null(await source.GetContainerStatusAsync(Cancel));
 
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => reported.TrySetResult();
-        executor.UseNetworks(new ClusterNetworks { Endpoints = ["e1"], Attachments = new Dictionary<string, string> { ["e1"] = "t" } });
+        executor.UseNetworks(
+            new ClusterNetworks
+            {
+                Endpoints = ["e1"],
+                Attachments = new Dictionary<string, string> { ["e1"] = "t" },
+            }
+        );
         await reported.Task.WaitAsync(TestLimits.Hang, Cancel);
 
         Assert.Equal("container-of-e1", (await source.GetContainerStatusAsync(Cancel))?.ContainerId);
@@ -262,12 +302,22 @@ public class EngineNetworkSyncTests
             await engine.AnswerAsync(call);
         });
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
+        var task = new ClusterTask
+        {
+            Id = "t",
+            Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
+        };
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => reported.TrySetResult();
 
-        executor.UseNetworks(new ClusterNetworks { Endpoints = ["e1"], Attachments = new Dictionary<string, string> { ["e1"] = "t" } });
+        executor.UseNetworks(
+            new ClusterNetworks
+            {
+                Endpoints = ["e1"],
+                Attachments = new Dictionary<string, string> { ["e1"] = "t" },
+            }
+        );
         await reported.Task.WaitAsync(TestLimits.Hang, Cancel);
 
         Assert.Equal("c1", (await ((IContainerStatusSource)controller).GetContainerStatusAsync(Cancel))?.ContainerId);
@@ -292,18 +342,22 @@ public class EngineNetworkSyncTests
     {
         private readonly ConcurrentDictionary<(string Method, string Path), TaskCompletionSource> _expected = new();
 
-        public Rounds(EngineWithNetworks engine) => Engine = new FakeEngine(async call =>
-        {
-            await engine.AnswerAsync(call);
-            foreach ((string Method, string Path) key in _expected.Keys.Where(
-                k => k.Method == call.Method && call.Path.StartsWith(k.Path, StringComparison.Ordinal)))
+        public Rounds(EngineWithNetworks engine) =>
+            Engine = new FakeEngine(async call =>
             {
-                if (_expected.TryRemove(key, out TaskCompletionSource? expected))
+                await engine.AnswerAsync(call);
+                foreach (
+                    (string Method, string Path) key in _expected.Keys.Where(k =>
+                        k.Method == call.Method && call.Path.StartsWith(k.Path, StringComparison.Ordinal)
+                    )
+                )
                 {
-                    expected.SetResult();
+                    if (_expected.TryRemove(key, out TaskCompletionSource? expected))
+                    {
+                        expected.SetResult();
+                    }
                 }
-            }
-        });
+            });
 
         public FakeEngine Engine { get; }
 

@@ -50,12 +50,20 @@ internal sealed class EngineWithNetworks
                 (labels["swarm.owner.node.id"], labels["swarm.ext.v1.network.id"]) = (owner, networkId);
             }
 
-            _networks.Add(new JsonObject
-            {
-                ["Id"] = $"n{_created++}", ["Name"] = name, [nameof(Driver)] = Driver, ["Labels"] = labels,
-                [nameof(Containers)] = new JsonObject(endpoints.Select(
-                    static e => KeyValuePair.Create<string, JsonNode?>("container-of-" + e, new JsonObject { ["EndpointID"] = e }))),
-            });
+            _networks.Add(
+                new JsonObject
+                {
+                    ["Id"] = $"n{_created++}",
+                    ["Name"] = name,
+                    [nameof(Driver)] = Driver,
+                    ["Labels"] = labels,
+                    [nameof(Containers)] = new JsonObject(
+                        endpoints.Select(static e =>
+                            KeyValuePair.Create<string, JsonNode?>("container-of-" + e, new JsonObject { ["EndpointID"] = e })
+                        )
+                    ),
+                }
+            );
         }
     }
 
@@ -78,8 +86,11 @@ internal sealed class EngineWithNetworks
                 await call.JsonAsync(Read(static all => JsonSerializer.Serialize(all)));
                 break;
             case ("GET", "networks", var id):
-                await (Read(all => all.Find(n => (string)n["Id"]! == id)?.ToJsonString()) is { } found
-                    ? call.JsonAsync(found) : call.RejectAsync(404, "no such network"));
+                await (
+                    Read(all => all.Find(n => (string)n["Id"]! == id)?.ToJsonString()) is { } found
+                        ? call.JsonAsync(found)
+                        : call.RejectAsync(404, "no such network")
+                );
                 break;
             case ("POST", "networks", "create"):
                 await call.JsonAsync($$"""{"Id":"{{Create(call.Body)}}"}""", 201);
@@ -89,18 +100,36 @@ internal sealed class EngineWithNetworks
                 await call.NoContentAsync();
                 break;
             case ("GET", "containers", "json") when path.Length == 3:
-                await call.JsonAsync(JsonSerializer.Serialize(
-                    Containers.Where(c => c.Value.Any(n => call.Query.Contains($"\"{n}\"", StringComparison.Ordinal))
-                            || (call.Query.Contains("swarm.owner.node.id", StringComparison.Ordinal) && ContainerLabels.ContainsKey(c.Key)))
-                        .Where(c => !Stopped.Contains(c.Key) || !call.Query.Contains("\"running\"", StringComparison.Ordinal))
-                        .Select(c => new { Id = c.Key, Labels = ContainerLabels.GetValueOrDefault(c.Key) })));
+                await call.JsonAsync(
+                    JsonSerializer.Serialize(
+                        Containers
+                            .Where(c =>
+                                c.Value.Any(n => call.Query.Contains($"\"{n}\"", StringComparison.Ordinal))
+                                || (
+                                    call.Query.Contains("swarm.owner.node.id", StringComparison.Ordinal)
+                                    && ContainerLabels.ContainsKey(c.Key)
+                                )
+                            )
+                            .Where(c => !Stopped.Contains(c.Key) || !call.Query.Contains("\"running\"", StringComparison.Ordinal))
+                            .Select(c => new { Id = c.Key, Labels = ContainerLabels.GetValueOrDefault(c.Key) })
+                    )
+                );
                 break;
             case ("GET", "containers", "json") when Containers.TryGetValue(path[2], out string[]? joined):
-                await call.JsonAsync(JsonSerializer.Serialize(new
-                {
-                    Id = path[2], State = new { Running = true }, Config = new { Labels = ContainerLabels.GetValueOrDefault(path[2]) },
-                    NetworkSettings = new { Networks = joined.ToDictionary(static n => n, static n => new { Aliases = (string[])["alias-in-" + n] }) },
-                }));
+                await call.JsonAsync(
+                    JsonSerializer.Serialize(
+                        new
+                        {
+                            Id = path[2],
+                            State = new { Running = true },
+                            Config = new { Labels = ContainerLabels.GetValueOrDefault(path[2]) },
+                            NetworkSettings = new
+                            {
+                                Networks = joined.ToDictionary(static n => n, static n => new { Aliases = (string[])["alias-in-" + n] }),
+                            },
+                        }
+                    )
+                );
                 break;
             case ("DELETE", "containers", var id):
                 Containers.TryRemove(id, out _);
@@ -130,7 +159,8 @@ internal sealed class EngineWithNetworks
         }
     }
 
-    private void Change(string container, Func<string[], string[]> change) => Containers[container] = change(Containers.GetValueOrDefault(container, []));
+    private void Change(string container, Func<string[], string[]> change) =>
+        Containers[container] = change(Containers.GetValueOrDefault(container, []));
 
     private T Read<T>(Func<List<JsonObject>, T> read)
     {
@@ -146,11 +176,15 @@ internal sealed class EngineWithNetworks
         {
             JsonNode request = JsonNode.Parse(body)!;
             string id = $"n{_created++}";
-            _networks.Add(new JsonObject
-            {
-                ["Id"] = id, ["Name"] = request["Name"]!.DeepClone(), [nameof(Driver)] = request[nameof(Driver)]!.DeepClone(),
-                ["Labels"] = request["Labels"]!.DeepClone(),
-            });
+            _networks.Add(
+                new JsonObject
+                {
+                    ["Id"] = id,
+                    ["Name"] = request["Name"]!.DeepClone(),
+                    [nameof(Driver)] = request[nameof(Driver)]!.DeepClone(),
+                    ["Labels"] = request["Labels"]!.DeepClone(),
+                }
+            );
             return id;
         }
     }

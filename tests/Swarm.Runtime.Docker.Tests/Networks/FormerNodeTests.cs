@@ -27,7 +27,16 @@ public class FormerNodeTests
     public void Find_Container_BelongsToTheNodeIfItsDriverIsTheSame(string owner, string driver, string networkDriver, bool expected)
     {
         ContainerListResponse[] containers = [new() { ID = "c", Labels = Labels(owner, driver) }];
-        NetworkResponse[] networks = [new() { ID = "n", Driver = networkDriver, Labels = Labels(owner, "") }, new() { ID = "u", Driver = "bridge" }];
+        NetworkResponse[] networks =
+        [
+            new()
+            {
+                ID = "n",
+                Driver = networkDriver,
+                Labels = Labels(owner, ""),
+            },
+            new() { ID = "u", Driver = "bridge" },
+        ];
 
         IReadOnlyList<FormerContainer> found = FormerContainers.Find(Driver, ["node"], containers, networks);
 
@@ -77,7 +86,9 @@ public class FormerNodeTests
         var joined = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var fake = new FakeEngine(async call =>
         {
-            await (isReadable || call.Path != "/containers/users/json" ? engine.AnswerAsync(call) : call.RejectAsync(500, "input/output error"));
+            await (
+                isReadable || call.Path != "/containers/users/json" ? engine.AnswerAsync(call) : call.RejectAsync(500, "input/output error")
+            );
             if (call.Path == "/networks/back/connect")
             {
                 joined.TrySetResult(call.Body);
@@ -102,18 +113,31 @@ public class FormerNodeTests
         var updated = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var fake = new FakeEngine(async call =>
         {
-            string state = JsonSerializer.Serialize(new
-            {
-                Id = "users", Name = "/users", State = new { Error = error }, HostConfig = new { RestartPolicy = new { Name = policy } },
-            });
-            await (call.Path switch
-            {
-                "/containers/users/json" => call.JsonAsync(state),
-                "/containers/users/start" => call.NoContentAsync(),
-                _ => engine.AnswerAsync(call),
-            });
+            string state = JsonSerializer.Serialize(
+                new
+                {
+                    Id = "users",
+                    Name = "/users",
+                    State = new { Error = error },
+                    HostConfig = new { RestartPolicy = new { Name = policy } },
+                }
+            );
+            await (
+                call.Path switch
+                {
+                    "/containers/users/json" => call.JsonAsync(state),
+                    "/containers/users/start" => call.NoContentAsync(),
+                    _ => engine.AnswerAsync(call),
+                }
+            );
         });
-        var networks = new ClusterNetworks { Driver = Driver, Networks = [_back], Endpoints = ["lost"], OnEndpointsRemoved = updated.SetResult };
+        var networks = new ClusterNetworks
+        {
+            Driver = Driver,
+            Networks = [_back],
+            Endpoints = ["lost"],
+            OnEndpointsRemoved = updated.SetResult,
+        };
         await using (var executor = new DockerExecutor(fake.Options()))
         {
             executor.UseNetworks(networks);
@@ -142,10 +166,16 @@ public class FormerNodeTests
     {
         bool rejects = true;
         var engine = new EngineWithNetworks();
-        await using var fake = new FakeEngine(call => rejects && call.Path == "/networks/create"
-            ? call.RejectAsync(403, "Pool overlaps with other one on this address space") : engine.AnswerAsync(call));
+        await using var fake = new FakeEngine(call =>
+            rejects && call.Path == "/networks/create"
+                ? call.RejectAsync(403, "Pool overlaps with other one on this address space")
+                : engine.AnswerAsync(call)
+        );
         await using var executor = new DockerExecutor(fake.Options());
-        await using ITaskController controller = executor.CreateController(ClusterNetworks.Join(OneContainer.Task(), _back), new ClusterNetworks(_back));
+        await using ITaskController controller = executor.CreateController(
+            ClusterNetworks.Join(OneContainer.Task(), _back),
+            new ClusterNetworks(_back)
+        );
         await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
 
         // Other tasks can still run on the node.

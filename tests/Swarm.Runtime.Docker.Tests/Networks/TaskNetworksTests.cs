@@ -19,8 +19,14 @@ public class TaskNetworksTests
     {
         var engine = new EngineWithNetworks();
         await using var fake = new FakeEngine(engine.AnswerAsync);
-        await PrepareAsync(fake, ClusterNetworks.Join(OneContainer.Task(static s =>
-            s.DnsConfig = new ContainerSpec.Types.DNSConfig { Nameservers = { "1.1.1.1" } }), _back, _front));
+        await PrepareAsync(
+            fake,
+            ClusterNetworks.Join(
+                OneContainer.Task(static s => s.DnsConfig = new ContainerSpec.Types.DNSConfig { Nameservers = { "1.1.1.1" } }),
+                _back,
+                _front
+            )
+        );
 
         Assert.Equal(["back", "front"], engine.Names);
         JsonElement create = Body(fake, "/containers/create");
@@ -59,18 +65,25 @@ public class TaskNetworksTests
         var engine = new EngineWithNetworks();
         await using var fake = new FakeEngine(engine.AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        ClusterTask[] tasks = [.. Enumerable.Range(1, 8).Select(static i =>
-        {
-            ClusterTask task = ClusterNetworks.Join(OneContainer.Task(), _back);
-            task.Id = $"task{i}";
-            return task;
-        })];
+        ClusterTask[] tasks =
+        [
+            .. Enumerable
+                .Range(1, 8)
+                .Select(static i =>
+                {
+                    ClusterTask task = ClusterNetworks.Join(OneContainer.Task(), _back);
+                    task.Id = $"task{i}";
+                    return task;
+                }),
+        ];
 
-        await Task.WhenAll(tasks.Select(async task =>
-        {
-            await using ITaskController controller = executor.CreateController(task, new ClusterNetworks(_back));
-            await controller.PrepareAsync(Cancel);
-        }));
+        await Task.WhenAll(
+            tasks.Select(async task =>
+            {
+                await using ITaskController controller = executor.CreateController(task, new ClusterNetworks(_back));
+                await controller.PrepareAsync(Cancel);
+            })
+        );
 
         Assert.Equal(["back"], engine.Names);
     }
@@ -80,14 +93,20 @@ public class TaskNetworksTests
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
         ClusterTask task = OneContainer.Task();
-        task.Networks.Add(new NetworkAttachment
-        {
-            Network = new Network
+        task.Networks.Add(
+            new NetworkAttachment
             {
-                Id = "h", DriverState = new Driver { Name = "host" },
-                Spec = new NetworkSpec { Annotations = new Annotations { Name = "host", Labels = { ["com.docker.swarm.predefined"] = "true" } } },
-            },
-        });
+                Network = new Network
+                {
+                    Id = "h",
+                    DriverState = new Driver { Name = "host" },
+                    Spec = new NetworkSpec
+                    {
+                        Annotations = new Annotations { Name = "host", Labels = { ["com.docker.swarm.predefined"] = "true" } },
+                    },
+                },
+            }
+        );
         await PrepareAsync(fake, task);
 
         JsonElement create = Body(fake, "/containers/create");
@@ -105,27 +124,41 @@ public class TaskNetworksTests
         await using var executor = new DockerExecutor(fake.Options());
         ClusterTask task = OneContainer.Task();
         task.ServiceAnnotations = new Annotations { Name = "shop_web" };
-        task.Networks.Add(new NetworkAttachment
-        {
-            Network = new Network
+        task.Networks.Add(
+            new NetworkAttachment
             {
-                Id = "b", DriverState = new Driver { Name = "bridge" },
-                Spec = new NetworkSpec
+                Network = new Network
                 {
-                    Annotations = new Annotations { Name = "shop_back" },
-                    DriverConfig = new Driver { Name = "bridge", Options = { ["com.docker.network.bridge.name"] = "br7" } },
-                    Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "172.30.0.0/24", Gateway = "172.30.0.9" } } },
+                    Id = "b",
+                    DriverState = new Driver { Name = "bridge" },
+                    Spec = new NetworkSpec
+                    {
+                        Annotations = new Annotations { Name = "shop_back" },
+                        DriverConfig = new Driver { Name = "bridge", Options = { ["com.docker.network.bridge.name"] = "br7" } },
+                        Ipam = new IPAMOptions
+                        {
+                            Configs =
+                            {
+                                new IPAMConfig { Subnet = "172.30.0.0/24", Gateway = "172.30.0.9" },
+                            },
+                        },
+                    },
                 },
-            },
-            Aliases = { "web" },
-        });
+                Aliases = { "web" },
+            }
+        );
         await using ITaskController controller = executor.CreateController(task, new ClusterNetworks());
         await controller.PrepareAsync(Cancel);
 
         Assert.Equal(["users", "shop_back"], engine.Names);
         JsonElement network = Body(fake, "/networks/create");
-        Assert.Equal(("bridge", "br7"), (
-            network.GetProperty("Driver").GetString(), network.GetProperty("Options").GetProperty("com.docker.network.bridge.name").GetString()));
+        Assert.Equal(
+            ("bridge", "br7"),
+            (
+                network.GetProperty("Driver").GetString(),
+                network.GetProperty("Options").GetProperty("com.docker.network.bridge.name").GetString()
+            )
+        );
         JsonElement range = Assert.Single(network.GetProperty("IPAM").GetProperty("Config").EnumerateArray());
         Assert.Equal(("172.30.0.0/24", "172.30.0.9"), (range.GetProperty("Subnet").GetString(), range.GetProperty("Gateway").GetString()));
         JsonElement create = Body(fake, "/containers/create");
@@ -144,8 +177,9 @@ public class TaskNetworksTests
     {
         await using var fake = new FakeEngine(new EngineWithNetworks { SwarmState = state }.AnswerAsync);
 
-        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(
-            () => PrepareAsync(fake, ClusterNetworks.Join(OneContainer.Task(), _back)));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
+            PrepareAsync(fake, ClusterNetworks.Join(OneContainer.Task(), _back))
+        );
 
         Assert.Equal(TaskControllerErrorKind.Fatal, error.Kind);
         Assert.Contains(" swarm leave' on this node", error.Message, StringComparison.Ordinal);
@@ -155,11 +189,15 @@ public class TaskNetworksTests
     public async Task Prepare_EngineWithoutThePlugin_IsRejectedWithTheFolder()
     {
         var engine = new EngineWithNetworks();
-        await using var fake = new FakeEngine(call => call.Path == "/networks/create"
-            ? call.RejectAsync(404, "legacy plugin: plugin \\\"swarm-n1\\\" not found") : engine.AnswerAsync(call));
+        await using var fake = new FakeEngine(call =>
+            call.Path == "/networks/create"
+                ? call.RejectAsync(404, "legacy plugin: plugin \\\"swarm-n1\\\" not found")
+                : engine.AnswerAsync(call)
+        );
 
-        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(
-            () => PrepareAsync(fake, ClusterNetworks.Join(OneContainer.Task(), _back)));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
+            PrepareAsync(fake, ClusterNetworks.Join(OneContainer.Task(), _back))
+        );
 
         Assert.Contains("/run/docker/plugins", error.Message, StringComparison.Ordinal);
     }

@@ -8,7 +8,8 @@ namespace Swarm.Runtime.Docker.Tests.Engine;
 /// <summary>Somebody starts the container of an ended task again. The managers have replaced the task, so the container must stop.</summary>
 public sealed class EndedTasksTests : IAsyncDisposable
 {
-    private const string Started = """{"Type":"container","Action":"start","Actor":{"ID":"c1","Attributes":{"com.docker.swarm.task.id":"task1"}}}""";
+    private const string Started =
+        """{"Type":"container","Action":"start","Actor":{"ID":"c1","Attributes":{"com.docker.swarm.task.id":"task1"}}}""";
 
     private readonly TaskCompletionSource _restarted = New();
     private readonly TaskCompletionSource _stopped = New();
@@ -78,8 +79,19 @@ public sealed class EndedTasksTests : IAsyncDisposable
                 await call.HangAsync();
                 break;
             case "/containers/json":
-                await call.JsonAsync(JsonSerializer.Serialize(
-                    new[] { new { OneContainer.Id, State = _runs ? "running" : "exited", Labels = OneContainer.Labels() } }));
+                await call.JsonAsync(
+                    JsonSerializer.Serialize(
+                        new[]
+                        {
+                            new
+                            {
+                                OneContainer.Id,
+                                State = _runs ? "running" : "exited",
+                                Labels = OneContainer.Labels(),
+                            },
+                        }
+                    )
+                );
                 break;
             case "/containers/c1/stop":
                 _runs = false;

@@ -13,7 +13,8 @@ public class TaskEndTests
 
     // Another container, and the container of the task.
     private static readonly string _list = JsonSerializer.Serialize(
-        new[] { new { Id = "c2", Labels = OneContainer.Labels("task2") }, new { OneContainer.Id, Labels = OneContainer.Labels() } });
+        new[] { new { Id = "c2", Labels = OneContainer.Labels("task2") }, new { OneContainer.Id, Labels = OneContainer.Labels() } }
+    );
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -39,7 +40,8 @@ public class TaskEndTests
 
         Assert.Equal(
             "task: non-zero exit (137): killed from outside by SIGKILL, or because it exceeded its memory limit of 4096 bytes",
-            (await EndAsync(fake)).Message);
+            (await EndAsync(fake)).Message
+        );
         Assert.Single(fake.Calls, IsAboutMemory);
     }
 
@@ -52,11 +54,19 @@ public class TaskEndTests
     public async Task Wait_RemovedByForce_SaysSoWhateverIsSeenFirst(string? status)
     {
         int looks = 0;
-        object killed = new { Status = status, ExitCode = 137, StartedAt = "2026-01-01T00:00:00Z", FinishedAt = "2026-01-01T00:00:01Z" };
-        await using var fake = new FakeEngine(call => call.Path == "/events" ? EventsAsync(call)
+        object killed = new
+        {
+            Status = status,
+            ExitCode = 137,
+            StartedAt = "2026-01-01T00:00:00Z",
+            FinishedAt = "2026-01-01T00:00:01Z",
+        };
+        await using var fake = new FakeEngine(call =>
+            call.Path == "/events" ? EventsAsync(call)
             : looks++ == 0 ? call.JsonAsync(OneContainer.Inspection(OneContainer.Running, memory: 4096))
             : status is null ? call.RejectAsync(404, "No such container: c1")
-            : call.JsonAsync(OneContainer.Inspection(killed, memory: 4096)));
+            : call.JsonAsync(OneContainer.Inspection(killed, memory: 4096))
+        );
 
         TaskExitException end = await EndAsync(fake);
         Assert.Equal(Removed, end.Message);
@@ -67,7 +77,14 @@ public class TaskEndTests
     [Fact]
     public async Task Wait_FailedByItselfAndIsBeingRemoved_KeepsItsOwnReason()
     {
-        await using FakeEngine fake = Engine(new { Status = "removing", ExitCode = 3, StartedAt = "2026-01-01T00:00:00Z" });
+        await using FakeEngine fake = Engine(
+            new
+            {
+                Status = "removing",
+                ExitCode = 3,
+                StartedAt = "2026-01-01T00:00:00Z",
+            }
+        );
 
         Assert.Equal("task: non-zero exit (3)", (await EndAsync(fake)).Message);
     }
@@ -124,9 +141,11 @@ public class TaskEndTests
     [Fact]
     public async Task Start_EngineCannotStartTheContainer_SaysSoInDockersWords()
     {
-        await using var fake = new FakeEngine(static call => call.Path == "/containers/c1/start"
-            ? call.RejectAsync(400, "OCI runtime create failed")
-            : call.JsonAsync(OneContainer.Inspection(new { Status = "created", StartedAt = "0001-01-01T00:00:00Z" })));
+        await using var fake = new FakeEngine(static call =>
+            call.Path == "/containers/c1/start"
+                ? call.RejectAsync(400, "OCI runtime create failed")
+                : call.JsonAsync(OneContainer.Inspection(new { Status = "created", StartedAt = "0001-01-01T00:00:00Z" }))
+        );
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
 
@@ -166,17 +185,27 @@ public class TaskEndTests
 
             return call.Method == "POST" ? call.NoContentAsync()
                 : call.Path == "/events" ? HangAsync(call)
-                : call.JsonAsync(OneContainer.Inspection(stopped ? OneContainer.Ended(143) : new
-                {
-                    Status = "running", Running = true, StartedAt = "2026-01-01T00:00:00Z",
-                    Health = new { Status = "unhealthy", Log = log },
-                }));
+                : call.JsonAsync(
+                    OneContainer.Inspection(
+                        stopped
+                            ? OneContainer.Ended(143)
+                            : new
+                            {
+                                Status = "running",
+                                Running = true,
+                                StartedAt = "2026-01-01T00:00:00Z",
+                                Health = new { Status = "unhealthy", Log = log },
+                            }
+                    )
+                );
         });
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = executor.CreateController(
-            OneContainer.Task(
-                static s => s.StopGracePeriod = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromSeconds(7))),
-            networks);
+            OneContainer.Task(static s =>
+                s.StopGracePeriod = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromSeconds(7))
+            ),
+            networks
+        );
 
         TaskControllerException end = await Assert.ThrowsAsync<TaskControllerException>(() => controller.WaitAsync(Cancel));
         Assert.Equal(text, end.Message);
@@ -191,10 +220,12 @@ public class TaskEndTests
     public async Task Wait_EngineCannotReadTheContainerForAMoment_Continues()
     {
         int reads = 0;
-        await using var fake = new FakeEngine(call => call.Path == "/events" ? EventsAsync(call)
+        await using var fake = new FakeEngine(call =>
+            call.Path == "/events" ? EventsAsync(call)
             : call.Path == "/containers/json" ? call.JsonAsync(_list)
             : reads++ % 2 == 0 ? call.RejectAsync(500, "input/output error")
-            : call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3))));
+            : call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3)))
+        );
 
         Assert.Equal(3, (await EndAsync(fake)).ExitCode);
     }
@@ -205,15 +236,20 @@ public class TaskEndTests
     public async Task Wait_ContainerCannotBeReadForMinutes_FailsOnlyIfOthersCanBeRead(bool canReadOthers)
     {
         bool isRepaired = false;
-        await using var fake = new FakeEngine(call => call.Path switch
-        {
-            "/events" => EventsAsync(call),
-            "/containers/json" => call.JsonAsync(_list),
-            "/containers/c1/stop" => call.NoContentAsync(),
-            "/containers/c2/json" when canReadOthers => call.JsonAsync(OneContainer.Inspection(OneContainer.Running, id: "c2", taskId: "task2")),
-            _ => isRepaired && call.Path != "/containers/c2/json"
-                ? call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3))) : call.RejectAsync(500, "input/output error"),
-        });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/events" => EventsAsync(call),
+                "/containers/json" => call.JsonAsync(_list),
+                "/containers/c1/stop" => call.NoContentAsync(),
+                "/containers/c2/json" when canReadOthers => call.JsonAsync(
+                    OneContainer.Inspection(OneContainer.Running, id: "c2", taskId: "task2")
+                ),
+                _ => isRepaired && call.Path != "/containers/c2/json"
+                    ? call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(3)))
+                    : call.RejectAsync(500, "input/output error"),
+            }
+        );
         DockerExecutorOptions options = fake.Options();
         options.CallTimeout = TimeSpan.FromHours(1);
         var time = new FakeTimeProvider();
@@ -231,16 +267,20 @@ public class TaskEndTests
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => wait);
         Assert.Equal(
-            canReadOthers ? "the Docker Engine cannot read container web.1.task1: input/output error" : "task: non-zero exit (3)", error.Message);
+            canReadOthers ? "the Docker Engine cannot read container web.1.task1: input/output error" : "task: non-zero exit (3)",
+            error.Message
+        );
         Assert.Equal(canReadOthers, fake.Calls.Any(static call => call.Path == "/containers/c1/stop"));
-        Assert.Single(
-            log.Collector.GetSnapshot(), static line => line.Message.Contains("cannot read its container: input/output error", StringComparison.Ordinal));
+        Assert.Single(log.Collector.GetSnapshot(), static line =>
+            line.Message.Contains("cannot read its container: input/output error", StringComparison.Ordinal)
+        );
 
-        Task AdvanceUntilAsync(Func<bool> condition) => Eventually.TrueAsync(() =>
-        {
-            time.Advance(TimeSpan.FromSeconds(10));
-            return condition();
-        });
+        Task AdvanceUntilAsync(Func<bool> condition) =>
+            Eventually.TrueAsync(() =>
+            {
+                time.Advance(TimeSpan.FromSeconds(10));
+                return condition();
+            });
     }
 
     // The controller is new, as after a restart of the node.
@@ -265,7 +305,8 @@ public class TaskEndTests
 
         Assert.Equal(
             ["POST /containers/c1/stop", "POST /containers/c1/kill", "DELETE /containers/c1"],
-            fake.Calls.Where(static call => call.Method != "GET").Select(static call => $"{call.Method} {call.Path}").Distinct());
+            fake.Calls.Where(static call => call.Method != "GET").Select(static call => $"{call.Method} {call.Path}").Distinct()
+        );
     }
 
     [Fact]
@@ -287,14 +328,16 @@ public class TaskEndTests
     [InlineData(true)]
     public async Task PrepareAndStart_ContainerCannotBeReadForMinutes_Fail(bool isPrepared)
     {
-        await using var fake = new FakeEngine(call => call.Path switch
-        {
-            "/events" => HangAsync(call),
-            "/containers/json" => call.JsonAsync(_list),
-            "/containers/c1/stop" => call.NoContentAsync(),
-            "/containers/c2/json" => call.JsonAsync(OneContainer.Inspection(OneContainer.Running, id: "c2", taskId: "task2")),
-            _ => call.RejectAsync(500, "input/output error"),
-        });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/events" => HangAsync(call),
+                "/containers/json" => call.JsonAsync(_list),
+                "/containers/c1/stop" => call.NoContentAsync(),
+                "/containers/c2/json" => call.JsonAsync(OneContainer.Inspection(OneContainer.Running, id: "c2", taskId: "task2")),
+                _ => call.RejectAsync(500, "input/output error"),
+            }
+        );
         DockerExecutorOptions options = fake.Options();
         options.CallTimeout = TimeSpan.FromHours(1);
         var time = new FakeTimeProvider();
@@ -326,8 +369,8 @@ public class TaskEndTests
         Assert.Equal(3, (await Assert.ThrowsAsync<TaskExitException>(() => wait)).ExitCode);
     }
 
-    private static FakeEngine Engine(object state, long memory = 0) => new(
-        call => call.Path == "/events" ? EventsAsync(call) : call.JsonAsync(OneContainer.Inspection(state, memory: memory)));
+    private static FakeEngine Engine(object state, long memory = 0) =>
+        new(call => call.Path == "/events" ? EventsAsync(call) : call.JsonAsync(OneContainer.Inspection(state, memory: memory)));
 
     private static async Task<TaskExitException> EndAsync(FakeEngine fake)
     {

@@ -43,7 +43,8 @@ public sealed class InProcessExecutorTests
         PortConfig port = Assert.Single((await ((IPortStatusSource)controller).GetPortStatusAsync())!.Ports);
         Assert.Equal(
             (8080u, 8080u, "http", PortConfig.Types.PublishMode.Host),
-            (port.TargetPort, port.PublishedPort, port.Name, port.PublishMode));
+            (port.TargetPort, port.PublishedPort, port.Name, port.PublishMode)
+        );
     }
 
     [Fact]
@@ -131,7 +132,8 @@ public sealed class InProcessExecutorTests
                 inside = context;
                 return Forever(stop);
             },
-            runningWhenHealthy: true);
+            runningWhenHealthy: true
+        );
         ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess("slow"), NoTaskDependencies.Instance);
         Run(controller.PrepareAsync);
         using var given = new CancellationTokenSource();
@@ -200,8 +202,10 @@ public sealed class InProcessExecutorTests
     }
 
     [Theory]
-    [InlineData("missing", "no work named 'missing' is registered in the program that runs this node. "
-        + "Call InProcessExecutor.Register with this name.")]
+    [InlineData(
+        "missing",
+        "no work named 'missing' is registered in the program that runs this node. " + "Call InProcessExecutor.Register with this name."
+    )]
     public void Prepare_UnknownWork_SaysSo(string work, string reason)
     {
         ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess(work), NoTaskDependencies.Instance);
@@ -224,8 +228,9 @@ public sealed class InProcessExecutorTests
     [Fact]
     public void CreateController_OtherRuntime_IsRejected()
     {
-        var error = Assert.Throws<SwarmException>(
-            () => _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), NoTaskDependencies.Instance));
+        var error = Assert.Throws<SwarmException>(() =>
+            _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), NoTaskDependencies.Instance)
+        );
         Assert.Equal("task t1 needs runtime 'process', not 'inproc'", error.Message);
     }
 
@@ -248,8 +253,12 @@ public sealed class InProcessExecutorTests
             paths = [context.GetVolumePath("Data"), context.GetVolumePath("group:notes"), context.GetVolumePath("other")];
             return Task.CompletedTask;
         });
-        ClusterTask task = RuntimeTestTasks.InProcess("files").WithSelectedVolumes(
-            [new VolumeAttachment { Id = "v1", Source = "data" }, new VolumeAttachment { Id = "v2", Source = "group:notes" }]);
+        ClusterTask task = RuntimeTestTasks
+            .InProcess("files")
+            .WithSelectedVolumes([
+                new VolumeAttachment { Id = "v1", Source = "data" },
+                new VolumeAttachment { Id = "v2", Source = "group:notes" },
+            ]);
         ITaskController controller = _executor.CreateController(task, new Volumes());
 
         Run(controller.PrepareAsync);

@@ -25,7 +25,9 @@ public sealed class InProcessWorkTests
     {
         InProcessExecutor executor = Executor().Register("stubborn", static (_, _) => new TaskCompletionSource().Task);
         ITaskController controller = Started(
-            executor, new InProcessSpec { Name = "stubborn", StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(60)) });
+            executor,
+            new InProcessSpec { Name = "stubborn", StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(60)) }
+        );
         Task ending = Run(reconcile ? ct => executor.ReconcileAsync([], ct) : controller.ShutdownAsync);
         Advance(59.9);
         Assert.False(ending.IsCompleted);
@@ -44,23 +46,35 @@ public sealed class InProcessWorkTests
     {
         InProcessExecutor executor = Executor().Register("work", static (_, _) => Task.CompletedTask);
         ITaskController controller = Create(
-            executor, new InProcessSpec { Name = "work", StopGracePeriod = new Duration { Seconds = seconds, Nanos = nanos } });
+            executor,
+            new InProcessSpec
+            {
+                Name = "work",
+                StopGracePeriod = new Duration { Seconds = seconds, Nanos = nanos },
+            }
+        );
         Task prepared = Run(controller.PrepareAsync);
         Assert.Contains(
-            "must be from 0 to 86400 s", Assert.IsType<TaskControllerException>(prepared.Exception?.InnerException).Message,
-            StringComparison.Ordinal);
+            "must be from 0 to 86400 s",
+            Assert.IsType<TaskControllerException>(prepared.Exception?.InnerException).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void Configuration_IsTheSectionOfTheWork_OverlaidByTheSettings_AndFollowsTheHost()
     {
-        IConfigurationRoot host = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
-        {
-            ["Swarm:Work:mail:Server:Host"] = "post.example",
-            ["Swarm:Work:mail:Server:Port"] = "25",
-            ["Swarm:Work:mail:colour"] = "green",
-            ["Swarm:Work:other:secret"] = "hidden",
-        }).Build();
+        IConfigurationRoot host = new ConfigurationBuilder()
+            .AddInMemoryCollection(
+                new Dictionary<string, string?>
+                {
+                    ["Swarm:Work:mail:Server:Host"] = "post.example",
+                    ["Swarm:Work:mail:Server:Port"] = "25",
+                    ["Swarm:Work:mail:colour"] = "green",
+                    ["Swarm:Work:other:secret"] = "hidden",
+                }
+            )
+            .Build();
         InProcessTaskContext? inside = null;
         var executor = new InProcessExecutor(_loop, new InProcessExecutorOptions { Services = new Only(host) });
         executor.Register("mail", (context, stop) =>
@@ -81,11 +95,12 @@ public sealed class InProcessWorkTests
     public void Configuration_WithoutAHostProgram_IsTheSettings()
     {
         string? colour = null;
-        InProcessExecutor executor = Executor().Register("work", (context, _) =>
-        {
-            colour = context.Configuration["colour"];
-            return Task.CompletedTask;
-        });
+        InProcessExecutor executor = Executor()
+            .Register("work", (context, _) =>
+            {
+                colour = context.Configuration["colour"];
+                return Task.CompletedTask;
+            });
         Started(executor, new InProcessSpec { Name = "work", Settings = { ["colour"] = "blue" } });
         Assert.Equal("blue", colour);
     }
@@ -133,8 +148,15 @@ public sealed class InProcessWorkTests
 
     private InProcessExecutor Executor() => new(_loop);
 
-    private static ITaskController Create(InProcessExecutor executor, InProcessSpec spec, string id = "t1") => executor.CreateController(
-        new ClusterTask { Id = id, Spec = new TaskSpec { Generic = InProcessExecutor.Pack(spec) } }, NoTaskDependencies.Instance);
+    private static ITaskController Create(InProcessExecutor executor, InProcessSpec spec, string id = "t1") =>
+        executor.CreateController(
+            new ClusterTask
+            {
+                Id = id,
+                Spec = new TaskSpec { Generic = InProcessExecutor.Pack(spec) },
+            },
+            NoTaskDependencies.Instance
+        );
 
     private ITaskController Started(InProcessExecutor executor, InProcessSpec spec, string id = "t1")
     {
@@ -185,11 +207,14 @@ public sealed class InProcessWorkTests
 
         public bool IsEnabled(LogLevel logLevel) => true;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Add(formatter(state, exception));
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Lines.Add(formatter(state, exception));
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

@@ -48,7 +48,8 @@ public sealed class AdoptionTests : IAsyncDisposable
     public async Task Adopt_Repeated_KeepsEachOutputLineOnce()
     {
         ProcessSpec spec = Shell(
-            "i=0; while [ $i -lt 200 ]; do i=$((i+1)); echo line $i; [ $((i % 20)) = 0 ] && sleep 0.02; done; printf 'no end'");
+            "i=0; while [ $i -lt 200 ]; do i=$((i+1)); echo line $i; [ $((i % 20)) = 0 ] && sleep 0.02; done; printf 'no end'"
+        );
         ITaskController controller = await _fixture.StartAsync(spec);
         for (int round = 1; round <= 4; round++)
         {
@@ -92,7 +93,9 @@ public sealed class AdoptionTests : IAsyncDisposable
         await _fixture.DetachAsync();
 
         // The threads of a process have ids, too. The list contains the process itself and at least one more thread.
-        int thread = Directory.GetDirectories("/proc/self/task").Select(static path => int.Parse(Path.GetFileName(path)))
+        int thread = Directory
+            .GetDirectories("/proc/self/task")
+            .Select(static path => int.Parse(Path.GetFileName(path)))
             .First(static id => id != Environment.ProcessId);
         _fixture.Rewrite(record => record with { SupervisorPid = thread });
         _fixture.TakeOver();
@@ -326,8 +329,10 @@ public sealed class AdoptionTests : IAsyncDisposable
         }
 
         string marker = Path.Combine(_fixture.TasksDirectory, "t1", "work");
-        while (point is nameof(KilledAgent.Point.Spawned) or nameof(KilledAgent.Point.Recorded)
-            && (await new ProcessScanner().ScanAsync()).ByTask[marker].Any())
+        while (
+            point is nameof(KilledAgent.Point.Spawned) or nameof(KilledAgent.Point.Recorded)
+            && (await new ProcessScanner().ScanAsync()).ByTask[marker].Any()
+        )
         {
             TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
         }

@@ -12,35 +12,87 @@ public sealed class BadInputTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();
 
-    public static TheoryData<ProcessSpec, string> Rejected => new()
-    {
-        { new ProcessSpec(), "the specification contains no command" },
-        { new ProcessSpec { Command = "no-such-program-xyz" }, "command not found: no-such-program-xyz (PATH is " },
-        { new ProcessSpec { Command = "/no/such/program" }, "command not found: /no/such/program" },
-        { new ProcessSpec { Command = "/etc/passwd" }, "command is not executable: /etc/passwd" },
-        { new ProcessSpec { Command = "/usr" }, "command is a directory: /usr" },
-        { new ProcessSpec { Command = "bin/sh" }, "command must be an absolute path, or a name to look up in PATH: bin/sh" },
-        { new ProcessSpec { Command = "sh", Dir = "/no/such/dir" }, "working directory does not exist: /no/such/dir" },
-        { new ProcessSpec { Command = "sh", Dir = "/etc/passwd" }, "working directory is not a directory: /etc/passwd" },
-        { new ProcessSpec { Command = "sh", Dir = "usr" }, "working directory must be an absolute path: usr" },
-        { new ProcessSpec { Command = "sh", User = "no-such-user" }, "unknown user: no-such-user" },
-        { new ProcessSpec { Command = "sh", User = "root:no-such-group" }, "unknown group: no-such-group" },
-        { new ProcessSpec { Command = "sh", User = "54321" }, "unknown user: 54321. A uid without an account needs a group" },
-        { new ProcessSpec { Command = "sh", StopSignal = "SIGWHAT" }, "unknown stop signal: SIGWHAT. Use a name such as SIGTERM" },
-        { new ProcessSpec { Command = "sh", StopSignal = "65" }, "unknown stop signal: 65." },
-        { new ProcessSpec { Command = "sh", Env = { "NOVALUE" } }, "environment variable 'NOVALUE' is not of the form NAME=VALUE" },
-        { new ProcessSpec { Command = "sh", Env = { "a.b=c" } }, "environment variable name 'a.b' is invalid: use letters" },
-        { new ProcessSpec { Command = "sh", Env = { "SWARM_TASK_ID=x" } }, "environment variable SWARM_TASK_ID is reserved for the executor" },
-        { new ProcessSpec { Command = "sh", Args = { "a\0b" } }, "command, arguments, environment and directory cannot contain a NUL" },
+    public static TheoryData<ProcessSpec, string> Rejected =>
+        new()
         {
-            new ProcessSpec { Command = "sh", Args = { new string('x', 128 * 1024) } },
-            "an argument or variable is too long: the maximum is 131071 bytes"
-        },
-        {
-            new ProcessSpec { Command = "sh", StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(-1)) },
-            "the stop grace period must not be negative"
-        },
-    };
+            { new ProcessSpec(), "the specification contains no command" },
+            {
+                new ProcessSpec { Command = "no-such-program-xyz" },
+                "command not found: no-such-program-xyz (PATH is "
+            },
+            {
+                new ProcessSpec { Command = "/no/such/program" },
+                "command not found: /no/such/program"
+            },
+            {
+                new ProcessSpec { Command = "/etc/passwd" },
+                "command is not executable: /etc/passwd"
+            },
+            {
+                new ProcessSpec { Command = "/usr" },
+                "command is a directory: /usr"
+            },
+            {
+                new ProcessSpec { Command = "bin/sh" },
+                "command must be an absolute path, or a name to look up in PATH: bin/sh"
+            },
+            {
+                new ProcessSpec { Command = "sh", Dir = "/no/such/dir" },
+                "working directory does not exist: /no/such/dir"
+            },
+            {
+                new ProcessSpec { Command = "sh", Dir = "/etc/passwd" },
+                "working directory is not a directory: /etc/passwd"
+            },
+            {
+                new ProcessSpec { Command = "sh", Dir = "usr" },
+                "working directory must be an absolute path: usr"
+            },
+            {
+                new ProcessSpec { Command = "sh", User = "no-such-user" },
+                "unknown user: no-such-user"
+            },
+            {
+                new ProcessSpec { Command = "sh", User = "root:no-such-group" },
+                "unknown group: no-such-group"
+            },
+            {
+                new ProcessSpec { Command = "sh", User = "54321" },
+                "unknown user: 54321. A uid without an account needs a group"
+            },
+            {
+                new ProcessSpec { Command = "sh", StopSignal = "SIGWHAT" },
+                "unknown stop signal: SIGWHAT. Use a name such as SIGTERM"
+            },
+            {
+                new ProcessSpec { Command = "sh", StopSignal = "65" },
+                "unknown stop signal: 65."
+            },
+            {
+                new ProcessSpec { Command = "sh", Env = { "NOVALUE" } },
+                "environment variable 'NOVALUE' is not of the form NAME=VALUE"
+            },
+            {
+                new ProcessSpec { Command = "sh", Env = { "a.b=c" } },
+                "environment variable name 'a.b' is invalid: use letters"
+            },
+            {
+                new ProcessSpec { Command = "sh", Env = { "SWARM_TASK_ID=x" } },
+                "environment variable SWARM_TASK_ID is reserved for the executor"
+            },
+            {
+                new ProcessSpec { Command = "sh", Args = { "a\0b" } },
+                "command, arguments, environment and directory cannot contain a NUL"
+            },
+            {
+                new ProcessSpec { Command = "sh", Args = { new string('x', 128 * 1024) } },
+                "an argument or variable is too long: the maximum is 131071 bytes"
+            },
+            {
+                new ProcessSpec { Command = "sh", StopGracePeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(-1)) },
+                "the stop grace period must not be negative"
+            },
+        };
 
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
@@ -75,7 +127,11 @@ public sealed class BadInputTests : IAsyncDisposable
         foreach (Any? payload in new[] { null, Any.Pack(new InProcessSpec()), broken })
         {
             var generic = new GenericRuntimeSpec { Kind = "process", Payload = payload };
-            var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = generic } };
+            var task = new ClusterTask
+            {
+                Id = "t1",
+                Spec = new TaskSpec { Generic = generic },
+            };
             ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
             Assert.Contains("ProcessSpec", (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
         }
@@ -88,7 +144,10 @@ public sealed class BadInputTests : IAsyncDisposable
     public async Task Prepare_LimitsThatCannotBeKept_AreRejected(long memory, long cpu, string reason)
     {
         ClusterTask task = _fixture.Task(ExecutorFixture.Shell("exit 0"));
-        task.Spec.Resources = new ResourceRequirements { Limits = new Resources { MemoryBytes = memory, NanoCpus = cpu } };
+        task.Spec.Resources = new ResourceRequirements
+        {
+            Limits = new Resources { MemoryBytes = memory, NanoCpus = cpu },
+        };
         ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
         Assert.StartsWith(reason, (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
     }
@@ -106,7 +165,11 @@ public sealed class BadInputTests : IAsyncDisposable
     [Fact]
     public void CreateController_OtherRuntime_IsRejected()
     {
-        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Container = new ContainerSpec() } };
+        var task = new ClusterTask
+        {
+            Id = "t1",
+            Spec = new TaskSpec { Container = new ContainerSpec() },
+        };
         Assert.False(_fixture.Executor.CanRun(task));
         var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, NoTaskDependencies.Instance));
         Assert.Equal("task t1 needs runtime 'docker', not 'process'", error.Message);
@@ -131,6 +194,8 @@ public sealed class BadInputTests : IAsyncDisposable
     [InlineData("", "ProcessExecutorOptions.StateDirectory must be given.")]
     [InlineData("relative", "ProcessExecutorOptions.StateDirectory must be an absolute path.")]
     public void New_BadOptions_AreRejectedByName(string directory, string message) =>
-        Assert.Equal(message, Assert.Throws<ArgumentException>(
-            () => new ProcessExecutor(new ProcessExecutorOptions { StateDirectory = directory })).Message);
+        Assert.Equal(
+            message,
+            Assert.Throws<ArgumentException>(() => new ProcessExecutor(new ProcessExecutorOptions { StateDirectory = directory })).Message
+        );
 }

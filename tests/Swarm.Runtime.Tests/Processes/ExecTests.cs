@@ -53,7 +53,9 @@ public sealed class ExecTests : IAsyncDisposable
         var start = new ExecStart
         {
             Command = { "sh", "-c", "id -un; test -O $(tty) && echo mine; echo again > /dev/tty" },
-            Dir = "/", User = LibC.IsRoot ? user : "", TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
+            Dir = "/",
+            User = LibC.IsRoot ? user : "",
+            TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
         };
         await using ITaskExec exec = await ((ITaskExecSource)task).StartExecAsync(start, Cancel);
 
@@ -101,7 +103,10 @@ public sealed class ExecTests : IAsyncDisposable
     {
         ITaskController task = await _fixture.StartAsync(Forever);
         ITaskExec exec = await StartAsync(task, script, terminal);
-        int[] pids = [.. (await ReadUntilAsync(exec, "\n")).Trim().Split(' ').Select(static p => int.Parse(p, CultureInfo.InvariantCulture))];
+        int[] pids =
+        [
+            .. (await ReadUntilAsync(exec, "\n")).Trim().Split(' ').Select(static p => int.Parse(p, CultureInfo.InvariantCulture)),
+        ];
         Assert.Equal(2, pids.Length);
 
         await exec.DisposeAsync();
@@ -175,7 +180,10 @@ public sealed class ExecTests : IAsyncDisposable
 
         string output = (await ReadAsync(exec)).Output;
 
-        Assert.Equal(Enumerable.Range(1, 500_000).Select(static i => i.ToString(CultureInfo.InvariantCulture)), output.TrimEnd().Split('\n'));
+        Assert.Equal(
+            Enumerable.Range(1, 500_000).Select(static i => i.ToString(CultureInfo.InvariantCulture)),
+            output.TrimEnd().Split('\n')
+        );
     }
 
     [Fact]
@@ -220,13 +228,15 @@ public sealed class ExecTests : IAsyncDisposable
         Assert.Equal(new TaskMeasurement(TimeSpan.FromSeconds(2.5), 7000), new TaskCgroup(cgroup).Measure());
     }
 
-    private static Task<ITaskExec> StartAsync(ITaskController task, string script, bool terminal = false) => ((ITaskExecSource)task).StartExecAsync(
-        new ExecStart
-        {
-            Command = { "sh", "-c", script },
-            TerminalSize = terminal ? new TerminalSize { Rows = 24, Columns = 80 } : null,
-        },
-        Cancel);
+    private static Task<ITaskExec> StartAsync(ITaskController task, string script, bool terminal = false) =>
+        ((ITaskExecSource)task).StartExecAsync(
+            new ExecStart
+            {
+                Command = { "sh", "-c", script },
+                TerminalSize = terminal ? new TerminalSize { Rows = 24, Columns = 80 } : null,
+            },
+            Cancel
+        );
 
     private static async Task<(string Output, string Errors)> ReadAsync(ITaskExec exec)
     {

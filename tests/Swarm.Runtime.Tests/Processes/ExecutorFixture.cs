@@ -27,8 +27,14 @@ internal sealed class ExecutorFixture : IAsyncDisposable
             DefaultUser = Environment.UserName,
         };
         // Other users must be able to enter the directory to reach their own directories.
-        File.SetUnixFileMode(Options.StateDirectory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-            | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
+        File.SetUnixFileMode(
+            Options.StateDirectory,
+            UnixFileMode.UserRead
+                | UnixFileMode.UserWrite
+                | UnixFileMode.UserExecute
+                | UnixFileMode.GroupExecute
+                | UnixFileMode.OtherExecute
+        );
         Executor = new ProcessExecutor(Options);
     }
 
@@ -56,7 +62,10 @@ internal sealed class ExecutorFixture : IAsyncDisposable
         _ids.Add(id);
         return new ClusterTask
         {
-            Id = id, ServiceId = "s1", Slot = 3, NodeId = "n1",
+            Id = id,
+            ServiceId = "s1",
+            Slot = 3,
+            NodeId = "n1",
             ServiceAnnotations = new Annotations { Name = "web" },
             Spec = new TaskSpec { Generic = ProcessExecutor.Pack(spec) },
         };
@@ -116,7 +125,8 @@ internal sealed class ExecutorFixture : IAsyncDisposable
         }
 
         throw new InvalidOperationException(
-            $"the task ended without a line that starts with '{start}': {string.Join(" / ", await LogsAsync(controller))}");
+            $"the task ended without a line that starts with '{start}': {string.Join(" / ", await LogsAsync(controller))}"
+        );
     }
 
     /// <summary>Makes a call that must fail, and returns the kind of the error.</summary>

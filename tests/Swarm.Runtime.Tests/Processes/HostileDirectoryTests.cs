@@ -86,18 +86,26 @@ public sealed class HostileDirectoryTests : IDisposable
         {
             foreach ((byte[] directory, byte[] link) in pairs)
             {
-                _swaps += LibC.renameat2(
-                    LibC.CurrentDirectory, in directory[0], LibC.CurrentDirectory, in link[0], Linux.RENAME_EXCHANGE) == 0 ? 1 : 0;
+                _swaps +=
+                    LibC.renameat2(LibC.CurrentDirectory, in directory[0], LibC.CurrentDirectory, in link[0], Linux.RENAME_EXCHANGE) == 0
+                        ? 1
+                        : 0;
             }
         }
     }
 
     private sealed class OneSecret : ITaskDependencies
     {
-        public Secret GetSecret(string id) => new()
-        {
-            Id = id, Spec = new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = ByteString.CopyFromUtf8("hush") },
-        };
+        public Secret GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "password" },
+                    Data = ByteString.CopyFromUtf8("hush"),
+                },
+            };
 
         public Config? GetConfig(string id) => null;
     }

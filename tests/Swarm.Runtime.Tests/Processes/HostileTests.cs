@@ -18,7 +18,8 @@ public sealed class HostileTests : IAsyncDisposable
     public async Task Shutdown_DoubleForkedDaemonWithoutEnvironment_IsKnownByItsOutput()
     {
         ITaskController controller = await _fixture.StartAsync(
-            "(setsid env -i /bin/sh -c 'sleep 1000 & echo child $!; exit' &) ; while :; do sleep 0.05; done");
+            "(setsid env -i /bin/sh -c 'sleep 1000 & echo child $!; exit' &) ; while :; do sleep 0.05; done"
+        );
         string child = await SaidAsync(controller, "child ");
         await controller.ShutdownAsync();
         Assert.False(IsAlive(child));
@@ -28,8 +29,9 @@ public sealed class HostileTests : IAsyncDisposable
     public async Task Start_HundredAtOnce_EachRunsOnceAndAllEnd()
     {
         const int count = 100;
-        ITaskController[] controllers = await Task.WhenAll(Enumerable.Range(0, count).Select(
-            i => Task.Run(() => _fixture.StartAsync($"echo task {i}; exec sleep 1000", $"t{i}"))));
+        ITaskController[] controllers = await Task.WhenAll(
+            Enumerable.Range(0, count).Select(i => Task.Run(() => _fixture.StartAsync($"echo task {i}; exec sleep 1000", $"t{i}")))
+        );
         for (int i = 0; i < count; i++)
         {
             Assert.Equal($"{i}", await SaidAsync(controllers[i], "task "));
@@ -188,10 +190,16 @@ public sealed class HostileTests : IAsyncDisposable
 
     private sealed class OneSecret : ITaskDependencies
     {
-        public Secret GetSecret(string id) => new()
-        {
-            Id = id, Spec = new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = ByteString.CopyFromUtf8("hush") },
-        };
+        public Secret GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "password" },
+                    Data = ByteString.CopyFromUtf8("hush"),
+                },
+            };
 
         public Config? GetConfig(string id) => null;
     }

@@ -25,8 +25,14 @@ internal static class KilledAgent
         (var read, var write) = ProcessWatcher.Pipe();
         using (read)
         {
-            string[] environment = [.. Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
-                .Select(static variable => $"{variable.Key}={variable.Value}"), $"{RoleVariable}={stateDirectory}"];
+            string[] environment =
+            [
+                .. Environment
+                    .GetEnvironmentVariables()
+                    .Cast<System.Collections.DictionaryEntry>()
+                    .Select(static variable => $"{variable.Key}={variable.Value}"),
+                $"{RoleVariable}={stateDirectory}",
+            ];
             int agent;
             using (write)
             {
@@ -67,8 +73,15 @@ internal static class KilledAgent
     /// <summary>Starts an agent, kills it at the given point, and waits until it has ended.</summary>
     public static async Task DieAtAsync(string stateDirectory, Point point)
     {
-        string[] environment = [.. Environment.GetEnvironmentVariables().Cast<System.Collections.DictionaryEntry>()
-            .Select(static variable => $"{variable.Key}={variable.Value}"), $"{RoleVariable}={stateDirectory}", $"{PointVariable}={point}"];
+        string[] environment =
+        [
+            .. Environment
+                .GetEnvironmentVariables()
+                .Cast<System.Collections.DictionaryEntry>()
+                .Select(static variable => $"{variable.Key}={variable.Value}"),
+            $"{RoleVariable}={stateDirectory}",
+            $"{PointVariable}={point}",
+        ];
         int agent = Spawner.Start([Environment.ProcessPath!], environment, [], null);
         if (point == Point.Spawned)
         {
@@ -89,7 +102,11 @@ internal static class KilledAgent
     private static void Die(ProcessExecutorOptions options, Point point)
     {
         var executor = new ProcessExecutor(options);
-        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(CountedSpec(options.StateDirectory)) } };
+        var task = new ClusterTask
+        {
+            Id = "t1",
+            Spec = new TaskSpec { Generic = ProcessExecutor.Pack(CountedSpec(options.StateDirectory)) },
+        };
         ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         controller.PrepareAsync().GetAwaiter().GetResult();
         var directory = new TaskDirectory(Path.Combine(options.StateDirectory, "tasks"), "t1");
@@ -123,14 +140,23 @@ internal static class KilledAgent
             return;
         }
 
-        var options = new ProcessExecutorOptions { StateDirectory = stateDirectory, CgroupDirectory = "", DefaultUser = Environment.UserName };
+        var options = new ProcessExecutorOptions
+        {
+            StateDirectory = stateDirectory,
+            CgroupDirectory = "",
+            DefaultUser = Environment.UserName,
+        };
         if (Environment.GetEnvironmentVariable(PointVariable) is { } point)
         {
             Die(options, Enum.Parse<Point>(point));
         }
 
         var executor = new ProcessExecutor(options);
-        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(Spec) } };
+        var task = new ClusterTask
+        {
+            Id = "t1",
+            Spec = new TaskSpec { Generic = ProcessExecutor.Pack(Spec) },
+        };
         ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         controller.PrepareAsync().GetAwaiter().GetResult();
         controller.StartAsync().GetAwaiter().GetResult();

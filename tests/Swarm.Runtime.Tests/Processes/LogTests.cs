@@ -12,7 +12,12 @@ public sealed class LogTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-log-test-").FullName;
     private readonly FakeTimeProvider _time = new(new DateTimeOffset(2026, 1, 2, 3, 4, 5, TimeSpan.Zero));
-    private readonly ProcessExecutorOptions _options = new() { StateDirectory = "/unused", MaxLogBytes = 64 * 1024, MaxLogLineBytes = 100 };
+    private readonly ProcessExecutorOptions _options = new()
+    {
+        StateDirectory = "/unused",
+        MaxLogBytes = 64 * 1024,
+        MaxLogLineBytes = 100,
+    };
 
     private string RawPath => Path.Combine(_directory, "stdout.raw");
 

@@ -49,7 +49,8 @@ public sealed class NeighborTests : IAsyncDisposable
             ITaskController victim = Create(
                 "victim",
                 $"echo private > file; echo private > /tmp/{name}; echo private > /dev/shm/{name}; mkfifo pipe /tmp/{name}.pipe; echo 1; "
-                + "echo \"ready $$ $SWARM_SECRETS_DIR $PWD\"; exec sleep 1000");
+                    + "echo \"ready $$ $SWARM_SECRETS_DIR $PWD\"; exec sleep 1000"
+            );
             await victim.PrepareAsync();
             await victim.StartAsync();
             string[] words = (await SaidAsync(victim, "ready ")).Split(' ');
@@ -58,7 +59,8 @@ public sealed class NeighborTests : IAsyncDisposable
             ITaskController attacker = Create(
                 "attacker",
                 $"PID={words[0]} SECRETS={words[1]} DIR={words[2]} NAME={name}; exec 2>/dev/null; "
-                + $"if {{ {command}; }} >/dev/null; then echo done; else echo denied; fi");
+                    + $"if {{ {command}; }} >/dev/null; then echo done; else echo denied; fi"
+            );
             await attacker.PrepareAsync();
             await attacker.StartAsync();
             await WaitAsync(attacker);
@@ -75,7 +77,8 @@ public sealed class NeighborTests : IAsyncDisposable
     [Fact]
     public async Task Start_ServicesWithoutUser_HaveTheirOwnUsersAndHomes()
     {
-        const string script = "echo $(id -u) $(id -g) $(id -G); [ \"$HOME\" = \"$PWD\" ] && touch $HOME/file; [ $USER = $LOGNAME ] && umask";
+        const string script =
+            "echo $(id -u) $(id -g) $(id -G); [ \"$HOME\" = \"$PWD\" ] && touch $HOME/file; [ $USER = $LOGNAME ] && umask";
         string[] first = await OutputAsync("a1", "a", script);
         string[] replica = await OutputAsync("a2", "a", script);
         string[] other = await OutputAsync("b1", "b", script);
@@ -108,7 +111,8 @@ public sealed class NeighborTests : IAsyncDisposable
         await _fixture.RestartAsync();
         controller = Create("web", "");
         await using ITaskExec exec = await ((ITaskExecSource)controller).StartExecAsync(
-            new ExecStart { Command = { "sh", "-c", $"[ $(id -u) = {user} ]" } });
+            new ExecStart { Command = { "sh", "-c", $"[ $(id -u) = {user} ]" } }
+        );
         Assert.Equal(0, await exec.WaitAsync());
         Assert.Equal(LibC.IsRoot, user != $"{LibC.geteuid()}");
     }
@@ -125,7 +129,8 @@ public sealed class NeighborTests : IAsyncDisposable
         _fixture.Options.DefaultUser = "";
         await _fixture.RestartAsync();
         await using ITaskExec exec = await ((ITaskExecSource)Create("web", "")).StartExecAsync(
-            new ExecStart { Command = { "sh", "-c", $"[ $(id -u) = {user} ]" } });
+            new ExecStart { Command = { "sh", "-c", $"[ $(id -u) = {user} ]" } }
+        );
         Assert.Equal(0, await exec.WaitAsync());
     }
 
@@ -150,10 +155,16 @@ public sealed class NeighborTests : IAsyncDisposable
 
     private sealed class OneSecret : ITaskDependencies
     {
-        public Secret GetSecret(string id) => new()
-        {
-            Id = id, Spec = new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = ByteString.CopyFromUtf8("hush") },
-        };
+        public Secret GetSecret(string id) =>
+            new()
+            {
+                Id = id,
+                Spec = new SecretSpec
+                {
+                    Annotations = new Annotations { Name = "password" },
+                    Data = ByteString.CopyFromUtf8("hush"),
+                },
+            };
 
         public Config? GetConfig(string id) => null;
     }

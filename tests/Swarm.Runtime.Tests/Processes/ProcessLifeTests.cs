@@ -49,12 +49,22 @@ public sealed class ProcessLifeTests : IAsyncDisposable
         var spec = new ProcessSpec { Command = "env", Env = { "COLOUR=blue=green", "SWARM_TASK_SLOT=99", "EMPTY=" } };
         string[] lines = await _fixture.OutputAsync(spec);
         string directory = Path.Combine(_fixture.TasksDirectory, "t1");
-        Assert.Subset(lines.ToHashSet(), new HashSet<string>
-        {
-            "SWARM_SERVICE_NAME=web", "SWARM_SERVICE_ID=s1", "SWARM_TASK_ID=t1", "SWARM_NODE_ID=n1", "SWARM_TASK_NAME=web.3.t1",
-            "SWARM_TASK_SLOT=99", "COLOUR=blue=green", "EMPTY=",
-            $"SWARM_TASK_DIR={directory}/work", $"SWARM_PORTS_FILE={directory}/run/ports",
-        });
+        Assert.Subset(
+            lines.ToHashSet(),
+            new HashSet<string>
+            {
+                "SWARM_SERVICE_NAME=web",
+                "SWARM_SERVICE_ID=s1",
+                "SWARM_TASK_ID=t1",
+                "SWARM_NODE_ID=n1",
+                "SWARM_TASK_NAME=web.3.t1",
+                "SWARM_TASK_SLOT=99",
+                "COLOUR=blue=green",
+                "EMPTY=",
+                $"SWARM_TASK_DIR={directory}/work",
+                $"SWARM_PORTS_FILE={directory}/run/ports",
+            }
+        );
         Assert.DoesNotContain(lines, static line => line.StartsWith("SWARM_TEST_SECRET") || line.StartsWith("SWARM_SUPERVISOR"));
     }
 
@@ -73,8 +83,12 @@ public sealed class ProcessLifeTests : IAsyncDisposable
     [Fact]
     public async Task Start_AnyProcess_HasCleanDescriptorsSignalsAndInput()
     {
-        string[] lines = await _fixture.OutputAsync(Shell("cat; echo input ended; echo $(ls /proc/self/fd); grep SigBlk /proc/self/status; "
-            + "grep SigIgn /proc/self/status | grep -o '........$'"));
+        string[] lines = await _fixture.OutputAsync(
+            Shell(
+                "cat; echo input ended; echo $(ls /proc/self/fd); grep SigBlk /proc/self/status; "
+                    + "grep SigIgn /proc/self/status | grep -o '........$'"
+            )
+        );
 
         // Descriptor 3 is the directory that ls reads. The remaining bit is signal 32, which glibc reserves for itself.
         Assert.Equal(["input ended", "0 1 2 3", "SigBlk:\t0000000000000000", "80000000"], lines);
@@ -158,7 +172,8 @@ public sealed class ProcessLifeTests : IAsyncDisposable
     public async Task Wait_CommandLeavesADaemonBehind_TheDaemonDiesWithIt()
     {
         ITaskController controller = await _fixture.StartAsync(
-            "(setsid sh -c 'sleep 1000 & echo child $!; touch up; wait' &); while ! [ -e up ]; do sleep 0.01; done; exit 4");
+            "(setsid sh -c 'sleep 1000 & echo child $!; touch up; wait' &); while ! [ -e up ]; do sleep 0.01; done; exit 4"
+        );
         string child = await SaidAsync(controller, "child ");
         Assert.Equal(4, (await ExitAsync(controller)).ExitCode);
         Assert.False(IsAlive(child));
@@ -170,12 +185,14 @@ public sealed class ProcessLifeTests : IAsyncDisposable
         _fixture.Options.CgroupDirectory = null;
         await _fixture.RestartAsync();
         string? cgroups = TaskCgroup.FindBase(_fixture.Options);
-        ProcessSpec spec = Shell($$"""
+        ProcessSpec spec = Shell(
+            $$"""
             own={{cgroups ?? "/none"}}/t1
             mkdir "$own/inner" "$own/inner/most" 2>/dev/null
             setsid env -i /bin/sh -c 'echo $$ >"$1/inner/most/cgroup.procs"; echo child $$; exec sleep 1000 >/dev/null 2>&1' sh "$own" &
             exec sleep 1000
-            """);
+            """
+        );
         ITaskController controller = await _fixture.StartAsync(spec);
         string child = await SaidAsync(controller, "child ");
         await controller.ShutdownAsync();
@@ -194,7 +211,8 @@ public sealed class ProcessLifeTests : IAsyncDisposable
         _fixture.Options.CgroupDirectory = null;
         await _fixture.RestartAsync();
         ITaskController controller = await _fixture.StartAsync(
-            "(setsid env -i /bin/sh -c 'sleep 1000 & echo child $!; wait' &) ; sleep 1000");
+            "(setsid env -i /bin/sh -c 'sleep 1000 & echo child $!; wait' &) ; sleep 1000"
+        );
         string child = await SaidAsync(controller, "child ");
         bool hasCgroup = _fixture.Record().Cgroup is not null;
         await controller.ShutdownAsync();
@@ -225,8 +243,10 @@ public sealed class ProcessLifeTests : IAsyncDisposable
 
     [Fact]
     public async Task Start_NotPrepared_IsRejected() =>
-        Assert.Equal("task t1 was not prepared", (await Assert.ThrowsAsync<TaskControllerException>(
-            () => _fixture.Controller(Shell("exit 0")).StartAsync())).Message);
+        Assert.Equal(
+            "task t1 was not prepared",
+            (await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(Shell("exit 0")).StartAsync())).Message
+        );
 
     [Fact]
     public async Task Remove_RunningTask_LeavesNothing()

@@ -13,14 +13,21 @@ public sealed class ProcessTreeTests
     public async Task Kill_ProcessWithMuchMemory_HasEndedAfterwards()
     {
         const string marker = "/tmp/swarm-process-tree/work";
-        var start = new ProcessStartInfo("/bin/dd", ["if=/dev/zero", "bs=400M", "count=1", "status=none"]) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo("/bin/dd", ["if=/dev/zero", "bs=400M", "count=1", "status=none"])
+        {
+            RedirectStandardOutput = true,
+        };
         start.Environment[ProcessPlanner.TaskDirectoryVariable] = marker;
         using var process = System.Diagnostics.Process.Start(start)!;
 
         // The first byte arrives when all the memory is filled.
         Assert.Equal(0, process.StandardOutput.BaseStream.ReadByte());
         await new ProcessTree(marker, null, new ProcessScanner()).KillAsync(
-            0, TestLimits.Hang, TimeProvider.System, TestContext.Current.CancellationToken);
+            0,
+            TestLimits.Hang,
+            TimeProvider.System,
+            TestContext.Current.CancellationToken
+        );
         Assert.False(ExecutorFixture.IsAlive(process.Id.ToString(CultureInfo.InvariantCulture)));
     }
 }

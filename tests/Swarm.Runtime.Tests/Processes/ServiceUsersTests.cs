@@ -38,7 +38,11 @@ public sealed class ServiceUsersTests : IDisposable
         Directory.CreateDirectory(Path.Combine(_tasks, "t0"));
         new TaskRecord
         {
-            TaskId = "t0", StopSignal = 15, StopGrace = TimeSpan.Zero, DependencyDirectory = "/", ServiceUser = new ServiceUser(ids[1], "service0"),
+            TaskId = "t0",
+            StopSignal = 15,
+            StopGrace = TimeSpan.Zero,
+            DependencyDirectory = "/",
+            ServiceUser = new ServiceUser(ids[1], "service0"),
         }.Save(Path.Combine(_tasks, "t0", "task.json"));
         ServiceUsers next = Create();
         Assert.Equal(ids[1], next.Reserve(Task("new", "service0")).Id);
@@ -78,7 +82,11 @@ public sealed class ServiceUsersTests : IDisposable
             using (write)
             {
                 pid = Spawner.Start(
-                    ["/bin/cat"], [], [((int)read.DangerousGetHandle(), 0)], new UserAccount("other", expected, expected, [expected], "/"));
+                    ["/bin/cat"],
+                    [],
+                    [((int)read.DangerousGetHandle(), 0)],
+                    new UserAccount("other", expected, expected, [expected], "/")
+                );
                 Assert.NotEqual(expected, Create().Reserve(Task("t1", "web")).Id);
             }
 
@@ -110,18 +118,27 @@ public sealed class ServiceUsersTests : IDisposable
         Assert.NotEqual(db.Id, users.Reserve(Task("t4", "other")).Id);
 
         // A stopped task reserves no user, even if the storage responds later.
-        Assert.ThrowsAny<OperationCanceledException>(() => users.Reserve(Task("t7", "late"), [volumes[1]], new CancellationToken(canceled: true)));
+        Assert.ThrowsAny<OperationCanceledException>(() =>
+            users.Reserve(Task("t7", "late"), [volumes[1]], new CancellationToken(canceled: true))
+        );
 
         // Earlier versions ran these tasks as nobody.
         File.WriteAllText(Path.Combine(volumes[2], "file"), "");
         Assert.Null(users.Reserve(Task("t5", "db"), [volumes[2], volumes[3]]));
         Assert.Equal(0u, FileStatus.Get(volumes[3]).User);
         Assert.Contains(
-            "belong to different users", Assert.Throws<TaskControllerException>(() => users.Reserve(Task("t6", "db"), [volumes[0], volumes[2]])).Message);
+            "belong to different users",
+            Assert.Throws<TaskControllerException>(() => users.Reserve(Task("t6", "db"), [volumes[0], volumes[2]])).Message
+        );
     }
 
     private static ClusterTask Task(string id, string service) =>
-        new() { Id = id, ServiceAnnotations = new Annotations { Name = service }, Spec = new TaskSpec() };
+        new()
+        {
+            Id = id,
+            ServiceAnnotations = new Annotations { Name = service },
+            Spec = new TaskSpec(),
+        };
 
     private ServiceUsers Create() => new(_tasks, NullLogger.Instance);
 }

@@ -89,7 +89,8 @@ public sealed class SmallPartsTests
         NodeDescription description = await fixture.Executor.DescribeAsync();
         Assert.Equal(
             [new PluginDescription { Type = "Runtime", Name = "process" }, new PluginDescription { Type = "Network", Name = "host" }],
-            description.Engine.Plugins);
+            description.Engine.Plugins
+        );
         Assert.Equal((Environment.MachineName, "Linux"), (description.Hostname, description.Platform.Os));
         Assert.Equal(Environment.ProcessorCount * 1_000_000_000L, description.Resources.NanoCpus);
         Assert.InRange(description.Resources.MemoryBytes, 64L * 1024 * 1024, long.MaxValue);

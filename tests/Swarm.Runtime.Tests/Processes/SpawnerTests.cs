@@ -13,13 +13,15 @@ public sealed class SpawnerTests
     {
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
         (SafeFileHandle otherRead, SafeFileHandle otherWrite) = ProcessWatcher.Pipe();
-        using SafeFileHandle output = read, otherOutput = otherRead;
+        using SafeFileHandle output = read,
+            otherOutput = otherRead;
 
         int pid = Spawner.Start(
             [SupervisorScript.Shell, "-c", "echo output; echo error >&2"],
             [],
             [(Number(otherWrite), Number(write)), (Number(write), 1), (Number(otherWrite), 2)],
-            user: null);
+            user: null
+        );
         write.Dispose();
         otherWrite.Dispose();
         _ = LibC.waitpid(pid, out _, 0);

@@ -36,14 +36,18 @@ public sealed class TaskNetworkTests : IAsyncLifetime
         var networks = new Networks(new TaskNamespace($"/run/netns/{_name}", _resolvConf));
         ProcessSpec spec = Shell(
             "trap 'exit 3' TERM; echo user $(id -u); echo dns $(cat /etc/resolv.conf); echo net $(readlink /proc/$$/ns/net); "
-            + "echo 8080 > $SWARM_PORTS_FILE; while :; do sleep 0.01; done");
+                + "echo 8080 > $SWARM_PORTS_FILE; while :; do sleep 0.01; done"
+        );
         spec.User = "nobody";
         ITaskController controller = _fixture.Controller(spec, dependencies: networks);
         await controller.PrepareAsync();
         await controller.StartAsync();
 
         Assert.Equal(expected, await SaidAsync(controller, "net "));
-        Assert.Equal([$"user {UserAccount.Find("nobody").Uid}", "dns nameserver 127.0.0.11", $"net {expected}"], await LogsAsync(controller));
+        Assert.Equal(
+            [$"user {UserAccount.Find("nobody").Uid}", "dns nameserver 127.0.0.11", $"net {expected}"],
+            await LogsAsync(controller)
+        );
 
         // This process stays in the network of the machine.
         Assert.NotEqual(expected, host);
@@ -91,7 +95,8 @@ public sealed class TaskNetworkTests : IAsyncLifetime
         {
             ITaskController controller = _fixture.Controller(
                 Shell($"cat {Socket}; grep /run/netns /proc/self/mountinfo; echo end"),
-                dependencies: new Networks(new TaskNamespace($"/run/netns/{_name}", _resolvConf)));
+                dependencies: new Networks(new TaskNamespace($"/run/netns/{_name}", _resolvConf))
+            );
             await controller.PrepareAsync();
             await controller.StartAsync();
             await WaitAsync(controller);
@@ -110,10 +115,13 @@ public sealed class TaskNetworkTests : IAsyncLifetime
     private static async Task<string> RunAsync(string program, params string[] arguments)
     {
         using var process = System.Diagnostics.Process.Start(
-            new System.Diagnostics.ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
+            new System.Diagnostics.ProcessStartInfo(program, arguments) { RedirectStandardOutput = true }
+        )!;
         string output = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        return process.ExitCode == 0 ? output : throw new InvalidOperationException($"{program} {string.Join(' ', arguments)}: {process.ExitCode}");
+        return process.ExitCode == 0
+            ? output
+            : throw new InvalidOperationException($"{program} {string.Join(' ', arguments)}: {process.ExitCode}");
     }
 
     private sealed class Networks(TaskNamespace ready) : ITaskDependencies, ITaskNetworks
@@ -136,8 +144,10 @@ public sealed class TaskNetworkTests : IAsyncLifetime
                 : Task.FromResult<TaskNamespace?>(Namespace);
         }
 
-        public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-            Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
+        public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+            ClusterTask task,
+            CancellationToken cancellationToken = default
+        ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
         public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 

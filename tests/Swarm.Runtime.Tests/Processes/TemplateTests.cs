@@ -12,12 +12,21 @@ public sealed class TemplateTests
     public async Task Task_WithTemplates_HasTheSameValuesAsAContainer()
     {
         await using var fixture = new ExecutorFixture();
-        await fixture.Executor.ConfigureAsync(new Node { Id = "n1", Description = new NodeDescription { Hostname = "named" } });
+        await fixture.Executor.ConfigureAsync(
+            new Node
+            {
+                Id = "n1",
+                Description = new NodeDescription { Hostname = "named" },
+            }
+        );
         ProcessSpec spec = ExecutorFixture.Shell("echo \"$WHERE {{.Task.Slot}}\"; cat \"$SWARM_CONFIGS_DIR/c\"");
         spec.Env.Add("WHERE={{.Service.Name}}.{{.Task.Slot}} on {{.Node.Hostname}} ({{.Node.Platform.OS}})");
         ClusterTask task = fixture.Task(spec);
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "c1", ResourceType = ResourceType.Config });
-        ITaskController controller = fixture.Executor.CreateController(task, new OneConfig("slot {{.Task.Slot}}, {{env `A`}}{{config `c`}}"));
+        ITaskController controller = fixture.Executor.CreateController(
+            task,
+            new OneConfig("slot {{.Task.Slot}}, {{env `A`}}{{config `c`}}")
+        );
 
         await controller.PrepareAsync(TestContext.Current.CancellationToken);
         await controller.StartAsync(TestContext.Current.CancellationToken);
@@ -25,7 +34,8 @@ public sealed class TemplateTests
 
         Assert.Equal(
             ["web.3 on named (linux) {{.Task.Slot}}", "slot 3, slot {{.Task.Slot}}, {{env `A`}}{{config `c`}}"],
-            await ExecutorFixture.LogsAsync(controller));
+            await ExecutorFixture.LogsAsync(controller)
+        );
     }
 
     [Fact]
@@ -52,13 +62,15 @@ public sealed class TemplateTests
         ProcessSpec spec = ExecutorFixture.Shell("true");
         spec.Env.Add("WHERE=on {{.Nope}}");
 
-        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(
-            () => fixture.Controller(spec).PrepareAsync(TestContext.Current.CancellationToken));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
+            fixture.Controller(spec).PrepareAsync(TestContext.Current.CancellationToken)
+        );
 
         Assert.StartsWith(
             "cannot expand the template in environment variable WHERE: {{.Nope}} at character 4: the field '.Nope' does not exist",
             error.Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -66,11 +78,19 @@ public sealed class TemplateTests
     {
         await using var fixture = new ExecutorFixture();
         ClusterTask task = fixture.Task(ExecutorFixture.Shell("echo \"$DOCKER_RESOURCE_GPU $DOCKER_RESOURCE_LICENSE\""));
-        task.AssignedGenericResources.Add(
-        [
-            new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "/dev/a" } },
-            new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "/dev/b" } },
-            new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = "license", Value = 3 } },
+        task.AssignedGenericResources.Add([
+            new GenericResource
+            {
+                NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "/dev/a" },
+            },
+            new GenericResource
+            {
+                NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "/dev/b" },
+            },
+            new GenericResource
+            {
+                DiscreteResourceSpec = new DiscreteGenericResource { Kind = "license", Value = 3 },
+            },
         ]);
         ITaskController controller = fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
 
@@ -85,13 +105,16 @@ public sealed class TemplateTests
     {
         public Secret? GetSecret(string id) => null;
 
-        public Config? GetConfig(string id) => new()
-        {
-            Id = id,
-            Spec = new ConfigSpec
+        public Config? GetConfig(string id) =>
+            new()
             {
-                Annotations = new Annotations { Name = "c" }, Data = ByteString.CopyFromUtf8(text), Templating = new Driver { Name = "golang" },
-            },
-        };
+                Id = id,
+                Spec = new ConfigSpec
+                {
+                    Annotations = new Annotations { Name = "c" },
+                    Data = ByteString.CopyFromUtf8(text),
+                    Templating = new Driver { Name = "golang" },
+                },
+            };
     }
 }

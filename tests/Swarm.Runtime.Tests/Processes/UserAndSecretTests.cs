@@ -19,7 +19,8 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     {
         ProcessSpec spec = Shell(
             "grep -E '^(Uid|Gid|Groups|CapPrm|CapEff):' /proc/$$/status | tr -s '\\t ' ' '; "
-            + "echo $USER $HOME; echo to stderr > /dev/stderr; touch mine");
+                + "echo $USER $HOME; echo to stderr > /dev/stderr; touch mine"
+        );
         spec.User = "nobody";
         if (!LibC.IsRoot)
         {
@@ -47,10 +48,15 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Create_DefaultUserDoesNotExist_IsRejected() => Assert.Equal(
-        "ProcessExecutorOptions.DefaultUser: unknown user: no-such-user. (Parameter 'options')",
-        Assert.Throws<ArgumentException>(() => new ProcessExecutor(
-            new ProcessExecutorOptions { StateDirectory = "/unused", DefaultUser = "no-such-user" })).Message);
+    public void Create_DefaultUserDoesNotExist_IsRejected() =>
+        Assert.Equal(
+            "ProcessExecutorOptions.DefaultUser: unknown user: no-such-user. (Parameter 'options')",
+            Assert
+                .Throws<ArgumentException>(() =>
+                    new ProcessExecutor(new ProcessExecutorOptions { StateDirectory = "/unused", DefaultUser = "no-such-user" })
+                )
+                .Message
+        );
 
     [Fact]
     public void NeedsServiceUser_WorkingDirectoryOfNobody_TaskStillRunsAsNobody()
@@ -89,7 +95,9 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     {
         Directory.CreateDirectory(_fixture.TasksDirectory);
         File.SetUnixFileMode(_fixture.Options.StateDirectory, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        ProcessSpec spec = Shell("pwd; echo content > file; cat file; echo 80 > \"$SWARM_PORTS_FILE\" && echo written; ls /proc/self/fd | wc -l");
+        ProcessSpec spec = Shell(
+            "pwd; echo content > file; cat file; echo 80 > \"$SWARM_PORTS_FILE\" && echo written; ls /proc/self/fd | wc -l"
+        );
         spec.User = LibC.IsRoot ? "nobody" : "";
         string work = Path.Combine(_fixture.TasksDirectory, "t1", "work");
         Assert.Equal([work, "content", "written", "4"], await _fixture.OutputAsync(spec));
@@ -126,8 +134,11 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     }
 
     [Fact]
-    public void Lock_StateDirectory_OtherUsersCannotOpenIt() => Assert.Equal(
-        UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(_fixture.Options.StateDirectory, "lock")));
+    public void Lock_StateDirectory_OtherUsersCannotOpenIt() =>
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            File.GetUnixFileMode(Path.Combine(_fixture.Options.StateDirectory, "lock"))
+        );
 
     [Fact]
     public void Find_UserAndGroup_AreReadInEachForm()
@@ -145,7 +156,8 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     {
         ProcessSpec spec = Shell(
             "cat $SWARM_SECRETS_DIR/password; echo; cat $SWARM_CONFIGS_DIR/app.json; echo; "
-            + "stat -c '%a %U' $SWARM_SECRETS_DIR $SWARM_SECRETS_DIR/*");
+                + "stat -c '%a %U' $SWARM_SECRETS_DIR $SWARM_SECRETS_DIR/*"
+        );
         string user = LibC.IsRoot ? "nobody" : Environment.UserName;
         spec.User = LibC.IsRoot ? user : "";
         ClusterTask task = _fixture.Task(spec);
@@ -189,14 +201,30 @@ public sealed class UserAndSecretTests : IAsyncDisposable
 
     private sealed class Dependencies(string secretName) : ITaskDependencies
     {
-        public Secret? GetSecret(string id) => id != "id1" ? null : new Secret
-        {
-            Id = id, Spec = new SecretSpec { Annotations = new Annotations { Name = secretName }, Data = ByteString.CopyFromUtf8("hush") },
-        };
+        public Secret? GetSecret(string id) =>
+            id != "id1"
+                ? null
+                : new Secret
+                {
+                    Id = id,
+                    Spec = new SecretSpec
+                    {
+                        Annotations = new Annotations { Name = secretName },
+                        Data = ByteString.CopyFromUtf8("hush"),
+                    },
+                };
 
-        public Config? GetConfig(string id) => id != "id2" ? null : new Config
-        {
-            Id = id, Spec = new ConfigSpec { Annotations = new Annotations { Name = "app.json" }, Data = ByteString.CopyFromUtf8("{}") },
-        };
+        public Config? GetConfig(string id) =>
+            id != "id2"
+                ? null
+                : new Config
+                {
+                    Id = id,
+                    Spec = new ConfigSpec
+                    {
+                        Annotations = new Annotations { Name = "app.json" },
+                        Data = ByteString.CopyFromUtf8("{}"),
+                    },
+                };
     }
 }

@@ -30,12 +30,15 @@ public sealed class VolumeVariablesTests : IAsyncDisposable
         await controller.PrepareAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(
-            TaskControllerErrorKind.Temporary, await ExecutorFixture.KindAsync(controller.StartAsync(TestContext.Current.CancellationToken)));
+            TaskControllerErrorKind.Temporary,
+            await ExecutorFixture.KindAsync(controller.StartAsync(TestContext.Current.CancellationToken))
+        );
     }
 
     private ITaskController Create(params (string Id, string Source)[] volumes)
     {
-        ClusterTask task = _fixture.Task(ExecutorFixture.Shell("echo $SWARM_VOLUME_MY_DATA $SWARM_VOLUME_NOTES"))
+        ClusterTask task = _fixture
+            .Task(ExecutorFixture.Shell("echo $SWARM_VOLUME_MY_DATA $SWARM_VOLUME_NOTES"))
             .WithSelectedVolumes([.. volumes.Select(static v => new VolumeAttachment { Id = v.Id, Source = v.Source })]);
         return _fixture.Executor.CreateController(task, new Volumes());
     }

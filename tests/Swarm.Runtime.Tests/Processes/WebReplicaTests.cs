@@ -60,7 +60,9 @@ public sealed class WebReplicaTests : IAsyncDisposable
         ITaskController controller = await StartAsync("replica");
         uint port = (await PortAsync(controller)).PublishedPort;
         using HttpResponseMessage answer = await _http.GetAsync(
-            new Uri($"http://127.0.0.1:{port}{target}"), TestContext.Current.CancellationToken);
+            new Uri($"http://127.0.0.1:{port}{target}"),
+            TestContext.Current.CancellationToken
+        );
         Assert.Equal(status, answer.StatusCode);
         Assert.Equal("ok\n", await _http.GetStringAsync($"http://127.0.0.1:{port}/healthz", TestContext.Current.CancellationToken));
     }

@@ -9,7 +9,13 @@ public sealed class TaskStateMachineTests
     private static readonly TaskState[] States = Enum.GetValues<TaskState>();
 
     private static readonly TaskOperation[] Operations =
-        [TaskOperation.Prepare, TaskOperation.Start, TaskOperation.Wait, TaskOperation.Shutdown, TaskOperation.Terminate];
+    [
+        TaskOperation.Prepare,
+        TaskOperation.Start,
+        TaskOperation.Wait,
+        TaskOperation.Shutdown,
+        TaskOperation.Terminate,
+    ];
 
     // Each row is a desired state. Each letter is an observed state in the order of its value, from NEW to ORPHANED.
     // Letters: . none, a advance, p prepare, s start, w wait, x shutdown.
@@ -30,16 +36,20 @@ public sealed class TaskStateMachineTests
     [InlineData(TaskState.Orphaned, "xxxxxxxx......")]
     public void Next_EveryPairOfStates_GivesTheOperation(TaskState desired, string expected)
     {
-        string actual = string.Concat(States.Select(observed => TaskStateMachine.Next(observed, desired).Operation switch
-        {
-            TaskOperation.None => '.',
-            TaskOperation.Advance => 'a',
-            TaskOperation.Prepare => 'p',
-            TaskOperation.Start => 's',
-            TaskOperation.Wait => 'w',
-            TaskOperation.Shutdown => 'x',
-            _ => '?',
-        }));
+        string actual = string.Concat(
+            States.Select(observed =>
+                TaskStateMachine.Next(observed, desired).Operation switch
+                {
+                    TaskOperation.None => '.',
+                    TaskOperation.Advance => 'a',
+                    TaskOperation.Prepare => 'p',
+                    TaskOperation.Start => 's',
+                    TaskOperation.Wait => 'w',
+                    TaskOperation.Shutdown => 'x',
+                    _ => '?',
+                }
+            )
+        );
         Assert.Equal(expected, actual);
     }
 
@@ -80,8 +90,7 @@ public sealed class TaskStateMachineTests
         var outcome = new TaskOutcome(Enum.Parse<TaskOperation>(words[3]), Enum.Parse<TaskOutcomeKind>(words[4]), "reason");
         TaskDecision decision = TaskStateMachine.After(Enum.Parse<TaskState>(words[0]), Enum.Parse<TaskState>(words[2]), outcome);
         bool keepsError = decision.Error == "reason";
-        Assert.Equal(
-            string.Join(' ', words[5..]), $"{decision.State} {decision.Operation} {keepsError} {decision.Delay.TotalSeconds}");
+        Assert.Equal(string.Join(' ', words[5..]), $"{decision.State} {decision.Operation} {keepsError} {decision.Delay.TotalSeconds}");
     }
 
     [Fact]
@@ -117,9 +126,10 @@ public sealed class TaskStateMachineTests
                 int steps = 0;
                 while (decision.Operation != TaskOperation.None)
                 {
-                    TaskDecision next = decision.Operation == TaskOperation.Advance
-                        ? TaskStateMachine.Next(decision.State, desired)
-                        : TaskStateMachine.After(decision.State, desired, TaskOutcome.Success(decision.Operation));
+                    TaskDecision next =
+                        decision.Operation == TaskOperation.Advance
+                            ? TaskStateMachine.Next(decision.State, desired)
+                            : TaskStateMachine.After(decision.State, desired, TaskOutcome.Success(decision.Operation));
                     Assert.True(next.State >= decision.State);
                     decision = next;
                     Assert.True(++steps < 20, $"{start} towards {desired} does not become idle");

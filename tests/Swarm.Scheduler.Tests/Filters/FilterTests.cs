@@ -14,7 +14,10 @@ public sealed class FilterTests
     [InlineData(NodeStatus.Types.State.Unknown, NodeSpec.Types.Availability.Active, false)]
     [InlineData(NodeStatus.Types.State.Disconnected, NodeSpec.Types.Availability.Active, false)]
     public void Ready_ByStateAndAvailability_PassesReadyActiveNodes(
-        NodeStatus.Types.State state, NodeSpec.Types.Availability availability, bool passes)
+        NodeStatus.Types.State state,
+        NodeSpec.Types.Availability availability,
+        bool passes
+    )
     {
         Node node = Make.Node("n", with: n =>
         {
@@ -54,10 +57,12 @@ public sealed class FilterTests
     [InlineData("fpga", 1, false)]
     public void Resource_Generic_CountsNamesAndNumbers(string kind, long count, bool passes)
     {
-        Node node = Make.Node("n", with: n => n.Description.Resources.Generic.AddRange(
-            [Make.Named("gpu", "a"), Make.Named("gpu", "b"), Make.Discrete("ssd", 3)]));
+        Node node = Make.Node("n", with: n =>
+            n.Description.Resources.Generic.AddRange([Make.Named("gpu", "a"), Make.Named("gpu", "b"), Make.Discrete("ssd", 3)])
+        );
         ClusterTask held = Make.On("n", "held", with: t =>
-            t.AssignedGenericResources.AddRange([Make.Named("gpu", "b"), Make.Discrete("ssd", 1)]));
+            t.AssignedGenericResources.AddRange([Make.Named("gpu", "b"), Make.Discrete("ssd", 1)])
+        );
         Assert.Equal(passes, Passes(new ResourceFilter(), Make.Pending("t", with: Make.Reserving(0, 0, (kind, count))), node, held));
     }
 
@@ -78,11 +83,13 @@ public sealed class FilterTests
     [InlineData("ceph", false)]
     public void Plugin_VolumeDriver_MustBeListed(string driver, bool passes)
     {
-        ClusterTask task = Make.Pending("t", with: t => t.Spec.Container.Mounts.Add(new Mount
-        {
-            Type = Mount.Types.Type.Volume,
-            VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = driver } },
-        }));
+        ClusterTask task = Make.Pending("t", with: t => t.Spec.Container.Mounts.Add(
+                new Mount
+                {
+                    Type = Mount.Types.Type.Volume,
+                    VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = driver } },
+                }
+            ));
         Assert.Equal(passes, Passes(new PluginFilter(), task, WithPlugins("Volume/nfs")));
         Assert.Equal(passes, Passes(new PluginFilter(), task, WithPlugins("Volume/nfs:latest")));
     }
@@ -92,10 +99,9 @@ public sealed class FilterTests
     [InlineData("weave", false)]
     public void Plugin_NetworkDriver_MustBeListed(string driver, bool passes)
     {
-        ClusterTask task = Make.Pending("t", with: t => t.Networks.Add(new NetworkAttachment
-        {
-            Network = new Network { DriverState = new Driver { Name = driver } },
-        }));
+        ClusterTask task = Make.Pending("t", with: t =>
+            t.Networks.Add(new NetworkAttachment { Network = new Network { DriverState = new Driver { Name = driver } } })
+        );
         Assert.Equal(passes, Passes(new PluginFilter(), task, WithPlugins("Network/overlay")));
     }
 
@@ -106,7 +112,9 @@ public sealed class FilterTests
         ClusterTask task = Make.Pending("t", with: t => t.Networks.AddRange([attachment, attachment]));
 
         Assert.Equal(
-            "missing plugin on 1 node: no network driver overlay or no executor for runtime docker", Explain(new PluginFilter(), 1, task));
+            "missing plugin on 1 node: no network driver overlay or no executor for runtime docker",
+            Explain(new PluginFilter(), 1, task)
+        );
     }
 
     [Theory]
@@ -140,16 +148,19 @@ public sealed class FilterTests
         Assert.Equal("missing plugin on 2 nodes: no executor for runtime process", Explain(new PluginFilter(), 2, process));
         ClusterTask container = Make.Pending("t", with: t =>
         {
-            t.Spec.Container.Mounts.Add(new Mount
-            {
-                Type = Mount.Types.Type.Volume,
-                VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = "nfs" } },
-            });
+            t.Spec.Container.Mounts.Add(
+                new Mount
+                {
+                    Type = Mount.Types.Type.Volume,
+                    VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = "nfs" } },
+                }
+            );
             t.Spec.LogDriver = new Driver { Name = "syslog" };
         });
         Assert.Equal(
             "missing plugin on 1 node: no log driver syslog or no volume driver nfs or no executor for runtime docker",
-            Explain(new PluginFilter(), 1, container));
+            Explain(new PluginFilter(), 1, container)
+        );
     }
 
     [Fact]
@@ -177,8 +188,9 @@ public sealed class FilterTests
     [InlineData("linux", "arm64", false)]
     public void Platform_AnyEntryMayFit(string os, string architecture, bool passes)
     {
-        ClusterTask task = Make.Pending("t", with: t => t.Spec.Placement.Platforms.AddRange(
-            [new Platform { Os = "plan9" }, new Platform { Os = os, Architecture = architecture }]));
+        ClusterTask task = Make.Pending("t", with: t =>
+            t.Spec.Placement.Platforms.AddRange([new Platform { Os = "plan9" }, new Platform { Os = os, Architecture = architecture }])
+        );
         Assert.Equal(passes, Passes(new PlatformFilter(), task, Make.Node("n")));
         Assert.False(Passes(new PlatformFilter(), task, Make.Node("n", with: n => n.Description.Platform = null)));
     }
@@ -195,20 +207,27 @@ public sealed class FilterTests
             Make.Publishing(80)(t);
             t.DesiredState = TaskState.Shutdown;
         });
-        Assert.Equal(passes,
-            Passes(new HostPortFilter(), Make.Pending("t", with: Make.Publishing(port, protocol)), Make.Node("n"), stopping));
+        Assert.Equal(
+            passes,
+            Passes(new HostPortFilter(), Make.Pending("t", with: Make.Publishing(port, protocol)), Make.Node("n"), stopping)
+        );
     }
 
     [Fact]
     public void HostPort_OfATaskThatIsAllocated_IsWhatItWasGiven()
     {
-        static Action<ClusterTask> Given(uint port) => t =>
-        {
-            Make.Publishing(80)(t);
-            t.Endpoint.Ports.Add(t.Endpoint.Spec.Ports.Select(p => p.WithPublishedPort(port)));
-        };
-        Assert.False(Passes(new HostPortFilter(), Make.Pending("t", with: Given(81)), Make.Node("n"), Make.On("n", "held", with: Given(81))));
-        Assert.True(Passes(new HostPortFilter(), Make.Pending("t", with: Given(81)), Make.Node("n"), Make.On("n", "held", with: Given(82))));
+        static Action<ClusterTask> Given(uint port) =>
+            t =>
+            {
+                Make.Publishing(80)(t);
+                t.Endpoint.Ports.Add(t.Endpoint.Spec.Ports.Select(p => p.WithPublishedPort(port)));
+            };
+        Assert.False(
+            Passes(new HostPortFilter(), Make.Pending("t", with: Given(81)), Make.Node("n"), Make.On("n", "held", with: Given(81)))
+        );
+        Assert.True(
+            Passes(new HostPortFilter(), Make.Pending("t", with: Given(81)), Make.Node("n"), Make.On("n", "held", with: Given(82)))
+        );
     }
 
     [Theory]
@@ -220,7 +239,10 @@ public sealed class FilterTests
     {
         ClusterTask[] held =
         [
-            Make.On("n", "a"), Make.On("n", "b"), Make.On("n", "other", "db"), Make.On("n", "done", state: TaskState.Complete),
+            Make.On("n", "a"),
+            Make.On("n", "b"),
+            Make.On("n", "other", "db"),
+            Make.On("n", "done", state: TaskState.Complete),
             Make.On("n", "leaving", with: t => t.DesiredState = TaskState.Shutdown),
         ];
         ClusterTask task = Make.Pending("t", with: t => t.Spec.Placement.MaxReplicas = max);
@@ -233,15 +255,21 @@ public sealed class FilterTests
         var filter = new ResourceFilter();
         var context = new PlacementContext(Make.Pending("t", with: Make.Reserving(90_000_000_000_000, 900L << 40, ("gpu", 2))));
         NodeSet nodes = Make.Nodes(
-            Make.Node("a", cpus: 4_000_000_000, memory: 7_700L << 20, with: static n => n.Description.Resources.Generic.Add(Make.Discrete("gpu", 1))),
-            Make.Node("b", cpus: 1_500_000_000, memory: 8L << 30, with: static n => n.Description.Resources.Generic.Add(Make.Discrete("gpu", 4))));
+            Make.Node("a", cpus: 4_000_000_000, memory: 7_700L << 20, with: static n =>
+                n.Description.Resources.Generic.Add(Make.Discrete("gpu", 1))
+            ),
+            Make.Node("b", cpus: 1_500_000_000, memory: 8L << 30, with: static n =>
+                n.Description.Resources.Generic.Add(Make.Discrete("gpu", 4))
+            )
+        );
 
         Assert.All(nodes.Nodes, n => Assert.Equal("insufficient resources", filter.Filter(context, n)));
 
         Assert.Equal(
             "insufficient resources on 2 nodes: CPUs (90000 needed, at most 4 free), memory (900 TiB needed, at most 8 GiB free), "
-            + "gpu on 1 node (2 needed, at most 1 free)",
-            filter.Explain(context, "insufficient resources", 2));
+                + "gpu on 1 node (2 needed, at most 1 free)",
+            filter.Explain(context, "insufficient resources", 2)
+        );
     }
 
     [Fact]
@@ -274,7 +302,11 @@ public sealed class FilterTests
                 ("no suitable node (host-mode port already in use on 1 node)", "host-port-in-use=1"),
                 ("no suitable node (max replicas per node limit exceed on 1 node)", "max-replicas-reached=1"),
             ],
-            PlacementPlugins.Default.OfType<IFilterPlugin>().Where(static f => f is not (NetworkReachFilter or ClusterVolumeFilter)).Select(Reject));
+            PlacementPlugins
+                .Default.OfType<IFilterPlugin>()
+                .Where(static f => f is not (NetworkReachFilter or ClusterVolumeFilter))
+                .Select(Reject)
+        );
     }
 
     [Fact]
@@ -286,8 +318,12 @@ public sealed class FilterTests
         Assert.Equal("2 nodes not available for new tasks", Explain(new ReadyFilter(), 2, reason: ReadyFilter.Reason));
     }
 
-    private static Node WithPlugins(params string[] plugins) => Make.Node("n", with: n => n.Description.Engine.Plugins.AddRange(
-        plugins.Select(p => new PluginDescription { Type = p.Split('/')[0], Name = p.Split('/')[1] })));
+    private static Node WithPlugins(params string[] plugins) =>
+        Make.Node("n", with: n =>
+            n.Description.Engine.Plugins.AddRange(
+                plugins.Select(p => new PluginDescription { Type = p.Split('/')[0], Name = p.Split('/')[1] })
+            )
+        );
 
     private static string Explain(IFilterPlugin filter, int nodes, ClusterTask? task = null, string reason = "missing plugin") =>
         filter.Explain(new PlacementContext(task ?? Make.Pending("t")), reason, nodes);

@@ -137,25 +137,41 @@ public sealed class NetworkReachTests
         return node;
     }
 
-    private static Node Create(string id, string plugin) => Make.Node(id, with: node => node.Description.Engine.Plugins.AddRange(
-        new[] { plugin, "Network/overlay", "Network/host" }.Select(static p => new PluginDescription { Type = p.Split('/')[0], Name = p.Split('/')[1] })));
+    private static Node Create(string id, string plugin) =>
+        Make.Node(id, with: node =>
+            node.Description.Engine.Plugins.AddRange(
+                new[] { plugin, "Network/overlay", "Network/host" }.Select(static p => new PluginDescription
+                {
+                    Type = p.Split('/')[0],
+                    Name = p.Split('/')[1],
+                })
+            )
+        );
 
-    private static Action<ClusterTask> In(string network, bool isIngress = false, string driver = NetworkObjects.Overlay) => task =>
-        task.Networks.Add(new NetworkAttachment
+    private static Action<ClusterTask> In(string network, bool isIngress = false, string driver = NetworkObjects.Overlay) =>
+        task =>
+            task.Networks.Add(
+                new NetworkAttachment
+                {
+                    Network = new Network
+                    {
+                        Id = "id-" + network,
+                        Spec = new NetworkSpec
+                        {
+                            Annotations = new Annotations { Name = network },
+                            Ingress = isIngress,
+                        },
+                        DriverState = new Driver { Name = driver },
+                    },
+                }
+            );
+
+    private static Action<ClusterTask> Also(Action<ClusterTask> change, string hostname) =>
+        task =>
         {
-            Network = new Network
-            {
-                Id = "id-" + network,
-                Spec = new NetworkSpec { Annotations = new Annotations { Name = network }, Ingress = isIngress },
-                DriverState = new Driver { Name = driver },
-            },
-        });
-
-    private static Action<ClusterTask> Also(Action<ClusterTask> change, string hostname) => task =>
-    {
-        change(task);
-        Make.Constrained($"node.hostname=={hostname}")(task);
-    };
+            change(task);
+            Make.Constrained($"node.hostname=={hostname}")(task);
+        };
 
     private static ClusterTask[] Tasks(int count, Action<ClusterTask> with) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending($"t{i}", slot: (ulong)i, with: with))];
@@ -166,11 +182,11 @@ public sealed class NetworkReachTests
         var log = new List<string>();
         Array.ForEach(tasks, task => queue.TaskChanged(task, Make.Now));
         while (queue.Run(Make.Now, decision =>
-        {
-            log.Add(decision.Failure is { } why ? $"{decision.Task.Id}: {why.Text}" : $"{decision.Task.Id} -> {decision.NodeId}");
-            queue.TaskChanged(decision.Apply(new Google.Protobuf.WellKnownTypes.Timestamp()), Make.Now);
-            return PlacementResult.Applied;
-        }))
+            {
+                log.Add(decision.Failure is { } why ? $"{decision.Task.Id}: {why.Text}" : $"{decision.Task.Id} -> {decision.NodeId}");
+                queue.TaskChanged(decision.Apply(new Google.Protobuf.WellKnownTypes.Timestamp()), Make.Now);
+                return PlacementResult.Applied;
+            }))
         {
             // Continue until the queue is idle.
         }

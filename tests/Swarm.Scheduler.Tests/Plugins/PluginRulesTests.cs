@@ -4,13 +4,14 @@ namespace Swarm.Scheduler.Tests;
 /// <summary>A mistake in the list of plugins is found when the scheduler is created.</summary>
 public sealed class PluginRulesTests
 {
-    public static TheoryData<string, string> Mistakes => new()
-    {
-        { "Cheap Nodes", "has the name \"Cheap Nodes\"; use 1 to 63 lower-case letters, digits and hyphens" },
-        { "", "has the name \"\"" },
-        { "binpack", "another plugin already has the name \"binpack\" of TestScore" },
-        { "ready", "another plugin already has the name \"ready\"" },
-    };
+    public static TheoryData<string, string> Mistakes =>
+        new()
+        {
+            { "Cheap Nodes", "has the name \"Cheap Nodes\"; use 1 to 63 lower-case letters, digits and hyphens" },
+            { "", "has the name \"\"" },
+            { "binpack", "another plugin already has the name \"binpack\" of TestScore" },
+            { "ready", "another plugin already has the name \"ready\"" },
+        };
 
     [Theory]
     [MemberData(nameof(Mistakes))]
@@ -20,8 +21,12 @@ public sealed class PluginRulesTests
     [Theory]
     [InlineData(0)]
     [InlineData(1001)]
-    public void Options_WeightOutOfRange_IsRejected(int weight) => Assert.Contains(
-        $"the weight {weight}; use a weight from 1 to 1000", Reject(new TestScore(static _ => 0, weight)), StringComparison.Ordinal);
+    public void Options_WeightOutOfRange_IsRejected(int weight) =>
+        Assert.Contains(
+            $"the weight {weight}; use a weight from 1 to 1000",
+            Reject(new TestScore(static _ => 0, weight)),
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void Options_PluginThatDoesNothing_IsRejected() =>

@@ -83,7 +83,11 @@ public sealed class QueueingHintTests
     }
 
     private static Resource CreateResource(string name, int seats) =>
-        new() { Id = "r", Annotations = new Annotations { Name = name, Labels = { ["seats"] = $"{seats}" } } };
+        new()
+        {
+            Id = "r",
+            Annotations = new Annotations { Name = name, Labels = { ["seats"] = $"{seats}" } },
+        };
 
     private static PlacementQueue Queue(IPlacementPlugin plugin, IObjectReader objects, Action<ClusterTask>? with = null)
     {
@@ -118,16 +122,21 @@ public sealed class QueueingHintTests
 
     private sealed class LicencePlugin : IFilterPlugin
     {
-        public LicencePlugin() => QueueingHints = [QueueingHint.For<Resource>((task, _, now) =>
-        {
-            Hints++;
-            if (task.ServiceId == FailsFor)
-            {
-                throw new InvalidOperationException("this hint has a defect");
-            }
+        public LicencePlugin() =>
+            QueueingHints = [
+                QueueingHint.For<Resource>(
+                    (task, _, now) =>
+                    {
+                        Hints++;
+                        if (task.ServiceId == FailsFor)
+                        {
+                            throw new InvalidOperationException("this hint has a defect");
+                        }
 
-            return task.ServiceId == "web" && now?.Annotations.Name == "licence";
-        })];
+                        return task.ServiceId == "web" && now?.Annotations.Name == "licence";
+                    }
+                ),
+            ];
 
         public int Hints { get; private set; }
 

@@ -10,58 +10,67 @@ public sealed class ScoreTests
 {
     [Fact]
     public void Place_PluginWithEqualScores_DecidesAsTheModelDoes() =>
-        Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12]).Sample((seed, nodeCount, oldCount, taskCount) =>
-        {
-            var cluster = new RandomCluster(seed);
-            Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
-            Action<ClusterTask> oldShape = cluster.Shape();
-            ClusterTask[] old = nodeCount == 0 ? [] :
-                [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
-            NodeSet set = Scored(1 + cluster.Next(12), new TestScore(static _ => 50), nodes);
-            foreach (ClusterTask task in old)
-            {
-                set.AddOrUpdateTask(task, Make.Now);
-            }
+        Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Sample(
+                (seed, nodeCount, oldCount, taskCount) =>
+                {
+                    var cluster = new RandomCluster(seed);
+                    Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
+                    Action<ClusterTask> oldShape = cluster.Shape();
+                    ClusterTask[] old =
+                        nodeCount == 0 ? [] : [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
+                    NodeSet set = Scored(1 + cluster.Next(12), new TestScore(static _ => 50), nodes);
+                    foreach (ClusterTask task in old)
+                    {
+                        set.AddOrUpdateTask(task, Make.Now);
+                    }
 
-            var model = new Model(nodes, old, Make.Now);
-            foreach (string service in RandomCluster.Services)
-            {
-                List<ClusterTask> group = cluster.Group(service, taskCount, cluster.Shape());
-                Assert.Equal(
-                    model.Place(group).Select(static line => line.Split(' ')[1]),
-                    new TaskPlacer(set).Place(group, Make.Now).Select(static d => d.Failure is null ? d.NodeId : "no"));
-            }
-        }, iter: 1000);
+                    var model = new Model(nodes, old, Make.Now);
+                    foreach (string service in RandomCluster.Services)
+                    {
+                        List<ClusterTask> group = cluster.Group(service, taskCount, cluster.Shape());
+                        Assert.Equal(
+                            model.Place(group).Select(static line => line.Split(' ')[1]),
+                            new TaskPlacer(set).Place(group, Make.Now).Select(static d => d.Failure is null ? d.NodeId : "no")
+                        );
+                    }
+                },
+                iter: 1000
+            );
 
     [Theory]
     [InlineData("spread")]
     [InlineData("binpack")]
     public void Place_AnyScores_SelectsTheBestOfAllSuitableNodes(string strategy) =>
-        Gen.Select(Gen.ULong, Gen.Int[1, 9], Gen.Int[0, 40], Gen.Int[1, 12]).Sample((seed, nodeCount, oldCount, taskCount) =>
-        {
-            var cluster = new RandomCluster(seed);
-            Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
-            NodeSet set = Scored(100, new TestScore(static n => ((n.Id[^1] * 37) + (n.ActiveTasks * 11)) % 101), nodes);
-            Action<ClusterTask> shape = cluster.Shape();
-            for (int i = 0; i < oldCount; i++)
-            {
-                set.AddOrUpdateTask(cluster.Old(cluster.Pick(nodes).Id, shape), Make.Now);
-            }
+        Gen.Select(Gen.ULong, Gen.Int[1, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Sample(
+                (seed, nodeCount, oldCount, taskCount) =>
+                {
+                    var cluster = new RandomCluster(seed);
+                    Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
+                    NodeSet set = Scored(100, new TestScore(static n => ((n.Id[^1] * 37) + (n.ActiveTasks * 11)) % 101), nodes);
+                    Action<ClusterTask> shape = cluster.Shape();
+                    for (int i = 0; i < oldCount; i++)
+                    {
+                        set.AddOrUpdateTask(cluster.Old(cluster.Pick(nodes).Id, shape), Make.Now);
+                    }
 
-            List<ClusterTask> group = cluster.Group(cluster.Pick(RandomCluster.Services), taskCount, t =>
-            {
-                shape(t);
-                t.Spec.Placement.Preferences.Clear();
-                t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Strategy] = strategy } };
-            });
-            PlacementFailure? failure = new TaskPlacer(set).Place(group, Make.Now, decision =>
-            {
-                Assert.Equal(FindBest(set, decision.Task)?.Id, decision.NodeId);
-                return PlacementResult.Applied;
-            });
-            Assert.Equal(failure is null, group.TrueForAll(t => set.ContainsTask(t.Id)));
-            Assert.True(failure is null || FindBest(set, group[^1]) is null);
-        }, iter: 1000);
+                    List<ClusterTask> group = cluster.Group(cluster.Pick(RandomCluster.Services), taskCount, t =>
+                    {
+                        shape(t);
+                        t.Spec.Placement.Preferences.Clear();
+                        t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Strategy] = strategy } };
+                    });
+                    PlacementFailure? failure = new TaskPlacer(set).Place(group, Make.Now, decision =>
+                    {
+                        Assert.Equal(FindBest(set, decision.Task)?.Id, decision.NodeId);
+                        return PlacementResult.Applied;
+                    });
+                    Assert.Equal(failure is null, group.TrueForAll(t => set.ContainsTask(t.Id)));
+                    Assert.True(failure is null || FindBest(set, group[^1]) is null);
+                },
+                iter: 1000
+            );
 
     [Fact]
     public void Place_OneNodeIsPreferred_GetsTasksUntilItIsFull()
@@ -134,7 +143,8 @@ public sealed class ScoreTests
         bool isBinPacked = PlacementLabels.IsBinPacked(task);
         var plugins = new PluginSet(set.Options.Plugins);
         var context = new PlacementContext(task);
-        return set.Nodes.Where(n => plugins.Filter(context, n, out _) is null)
+        return set
+            .Nodes.Where(n => plugins.Filter(context, n, out _) is null)
             .OrderBy(static n => n.HasProblem)
             .ThenBy(n => set.Failures.Weight(n, TaskDemands.VersionOf(task), Make.Now))
             .ThenByDescending(n => plugins.ScoresFor(isBinPacked).Sum(s => s.Score(context, n) * s.Weight))
@@ -144,9 +154,10 @@ public sealed class ScoreTests
             .FirstOrDefault();
     }
 
-    private static IEnumerable<string> Place(NodeSet set, int count, Action<ClusterTask>? with = null) => new TaskPlacer(set)
-        .Place([.. Enumerable.Range(1, count).Select(i => Make.Pending("t" + i, slot: (ulong)i, with: with))], Make.Now)
-        .Select(static d => d.NodeId);
+    private static IEnumerable<string> Place(NodeSet set, int count, Action<ClusterTask>? with = null) =>
+        new TaskPlacer(set)
+            .Place([.. Enumerable.Range(1, count).Select(i => Make.Pending("t" + i, slot: (ulong)i, with: with))], Make.Now)
+            .Select(static d => d.NodeId);
 
     private static NodeSet Scored(int maxNodes, TestScore plugin, params Node[] nodes) => Scored(maxNodes, [plugin], nodes);
 

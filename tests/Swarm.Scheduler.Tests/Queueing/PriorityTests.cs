@@ -76,15 +76,13 @@ public sealed class PriorityTests
     }
 
     private void Add(string id, int priority = 0, int age = 0, string? service = null, string nodeId = "", string? text = null) =>
-        _queue.TaskChanged(
-            Make.Pending(id, service ?? id, with: t =>
+        _queue.TaskChanged(Make.Pending(id, service ?? id, with: t =>
             {
                 Make.Reserving(1)(t);
                 t.NodeId = nodeId;
                 t.Meta = new Meta { CreatedAt = Timestamp.FromDateTimeOffset(Make.Now - TimeSpan.FromMinutes(age)) };
                 t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Priority] = text ?? $"{priority}" } };
-            }),
-            Make.Now);
+            }), Make.Now);
 
     /// <summary>Returns the tasks that got a node, in order.</summary>
     private List<string> Run()

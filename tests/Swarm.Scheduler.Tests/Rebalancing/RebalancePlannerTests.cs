@@ -44,8 +44,10 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_PlacementPreference_BalancesTheZonesFirst()
     {
-        static void Spread(ClusterTask task) => task.Spec.Placement.Preferences.Add(
-            new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } });
+        static void Spread(ClusterTask task) =>
+            task.Spec.Placement.Preferences.Add(
+                new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } }
+            );
         ClusterTask[] tasks = [.. Tasks("a1", "web", 2, Spread), .. Tasks("a2", "web", 2, Spread)];
 
         IReadOnlyList<PlannedMove> moves = Plan(["a1", "a2", "b1"], tasks, out _);
@@ -80,21 +82,37 @@ public sealed class RebalancePlannerTests
         static Node WithPlugin(string id) =>
             Make.Node(id, with: static n => n.Description.CsiInfo.Add(new NodeCSIInfo { PluginName = "nfs", NodeId = "csi" }));
         NodeSet nodes = Make.Nodes(WithPlugin("a"), WithPlugin("b"));
-        nodes.AddOrUpdateVolume(new Volume
-        {
-            Id = "data",
-            Spec = new VolumeSpec
+        nodes.AddOrUpdateVolume(
+            new Volume
             {
-                Annotations = new Annotations { Name = "data" },
-                Driver = new Driver { Name = "nfs" },
-                AccessMode = new VolumeAccessMode { Scope = scope, Sharing = Sharing.All },
-            },
-            VolumeInfo = new VolumeInfo { VolumeId = "plugin-data" },
-        });
+                Id = "data",
+                Spec = new VolumeSpec
+                {
+                    Annotations = new Annotations { Name = "data" },
+                    Driver = new Driver { Name = "nfs" },
+                    AccessMode = new VolumeAccessMode { Scope = scope, Sharing = Sharing.All },
+                },
+                VolumeInfo = new VolumeInfo { VolumeId = "plugin-data" },
+            }
+        );
         ClusterTask[] tasks = Tasks("a", "db", 2, static task =>
         {
-            task.Spec.Container.Mounts.Add(new Mount { Type = Mount.Types.Type.Cluster, Source = "data", Target = "/data" });
-            task.Volumes.Add(new VolumeAttachment { Id = "data", Source = "data", Target = "/data" });
+            task.Spec.Container.Mounts.Add(
+                new Mount
+                {
+                    Type = Mount.Types.Type.Cluster,
+                    Source = "data",
+                    Target = "/data",
+                }
+            );
+            task.Volumes.Add(
+                new VolumeAttachment
+                {
+                    Id = "data",
+                    Source = "data",
+                    Target = "/data",
+                }
+            );
         });
         Array.ForEach(tasks, task => nodes.AddOrUpdateTask(task, Make.Now));
 
@@ -106,38 +124,49 @@ public sealed class RebalancePlannerTests
 
     [Fact]
     public void Plan_Repeated_EndsWithoutAMove() =>
-        Gen.Select(Gen.ULong, Gen.Int[1, 6], Gen.Int[0, 30]).Sample((seed, nodeCount, taskCount) =>
-        {
-            var random = new SeededRandom(seed);
-            string[] names = [.. Enumerable.Range(0, nodeCount).Select(i => $"{"abc"[random.Next(3)]}{i}")];
-            var shapes = new Dictionary<string, Action<ClusterTask>>(StringComparer.Ordinal)
-            {
-                ["plain"] = static _ => { },
-                ["zones"] = static t => t.Spec.Placement.Preferences.Add(
-                    new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } }),
-                ["reserved"] = Make.Reserving(1),
-                ["not-c"] = Make.Constrained("node.labels.zone!=c"),
-                ["limited"] = static t => t.Spec.Placement.MaxReplicas = 2,
-            };
-            ClusterTask[] tasks = [.. Enumerable.Range(0, taskCount).Select(i =>
-            {
-                string service = shapes.Keys.ElementAt(random.Next(shapes.Count));
-                return Make.On(names[random.Next(nodeCount)], $"t{i:D2}", service, with: shapes[service]);
-            })];
-            for (int round = 0; ; round++)
-            {
-                Assert.True(round < 100, "the plans never end");
-                IReadOnlyList<PlannedMove> moves = Plan(names, tasks, out _);
-                if (moves.Count == 0)
+        Gen.Select(Gen.ULong, Gen.Int[1, 6], Gen.Int[0, 30])
+            .Sample(
+                (seed, nodeCount, taskCount) =>
                 {
-                    return;
-                }
+                    var random = new SeededRandom(seed);
+                    string[] names = [.. Enumerable.Range(0, nodeCount).Select(i => $"{"abc"[random.Next(3)]}{i}")];
+                    var shapes = new Dictionary<string, Action<ClusterTask>>(StringComparer.Ordinal)
+                    {
+                        ["plain"] = static _ => { },
+                        ["zones"] = static t =>
+                            t.Spec.Placement.Preferences.Add(
+                                new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } }
+                            ),
+                        ["reserved"] = Make.Reserving(1),
+                        ["not-c"] = Make.Constrained("node.labels.zone!=c"),
+                        ["limited"] = static t => t.Spec.Placement.MaxReplicas = 2,
+                    };
+                    ClusterTask[] tasks =
+                    [
+                        .. Enumerable
+                            .Range(0, taskCount)
+                            .Select(i =>
+                            {
+                                string service = shapes.Keys.ElementAt(random.Next(shapes.Count));
+                                return Make.On(names[random.Next(nodeCount)], $"t{i:D2}", service, with: shapes[service]);
+                            }),
+                    ];
+                    for (int round = 0; ; round++)
+                    {
+                        Assert.True(round < 100, "the plans never end");
+                        IReadOnlyList<PlannedMove> moves = Plan(names, tasks, out _);
+                        if (moves.Count == 0)
+                        {
+                            return;
+                        }
 
-                Assert.Equal(moves.Count, moves.Select(static m => m.Task.Id).Distinct().Count());
-                Dictionary<string, string> targets = moves.ToDictionary(static m => m.Task.Id, static m => m.ToNodeId);
-                tasks = [.. tasks.Select(t => targets.TryGetValue(t.Id, out string? to) ? t.WithNodeId(to) : t)];
-            }
-        }, iter: 500);
+                        Assert.Equal(moves.Count, moves.Select(static m => m.Task.Id).Distinct().Count());
+                        Dictionary<string, string> targets = moves.ToDictionary(static m => m.Task.Id, static m => m.ToNodeId);
+                        tasks = [.. tasks.Select(t => targets.TryGetValue(t.Id, out string? to) ? t.WithNodeId(to) : t)];
+                    }
+                },
+                iter: 500
+            );
 
     private static ClusterTask[] Tasks(string node, string service, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(0, count).Select(i => Make.On(node, $"{service}-{node}-{i}", service, with: with))];

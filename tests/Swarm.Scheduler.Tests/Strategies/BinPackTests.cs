@@ -39,11 +39,20 @@ public sealed class BinPackTests
     {
         static Action<Node> In(string zone) => n => n.Spec.Annotations.Labels.Add("zone", zone);
         NodeSet nodes = Make.Nodes(
-            Make.Node("a", with: In("east")), Make.Node("b", with: In("east")),
-            Make.Node("c", with: In("west")), Make.Node("d", with: In("west")));
+            Make.Node("a", with: In("east")),
+            Make.Node("b", with: In("east")),
+            Make.Node("c", with: In("west")),
+            Make.Node("d", with: In("west"))
+        );
 
-        Assert.Equal(["a", "c", "a", "c"], Place(nodes, 4, static t => t.Spec.Placement.Preferences.Add(
-            new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } })));
+        Assert.Equal(
+            ["a", "c", "a", "c"],
+            Place(nodes, 4, static t =>
+                t.Spec.Placement.Preferences.Add(
+                    new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } }
+                )
+            )
+        );
     }
 
     [Fact]
@@ -62,11 +71,16 @@ public sealed class BinPackTests
     private static List<string> Place(NodeSet nodes, int count, Action<ClusterTask> with, string service = "web")
     {
         var annotations = new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } };
-        ClusterTask[] tasks = [.. Enumerable.Range(1, count).Select(i => Make.Pending(service + i, service, (ulong)i, with: t =>
-        {
-            t.ServiceAnnotations = annotations;
-            with(t);
-        }))];
+        ClusterTask[] tasks =
+        [
+            .. Enumerable
+                .Range(1, count)
+                .Select(i => Make.Pending(service + i, service, (ulong)i, with: t =>
+                    {
+                        t.ServiceAnnotations = annotations;
+                        with(t);
+                    })),
+        ];
         return [.. new TaskPlacer(nodes).Place(tasks, Make.Now).Select(static d => d.NodeId)];
     }
 }

@@ -30,7 +30,13 @@ internal static class Make
         return node;
     }
 
-    public static ClusterTask Pending(string id, string service = "web", ulong slot = 0, ulong version = 1, Action<ClusterTask>? with = null)
+    public static ClusterTask Pending(
+        string id,
+        string service = "web",
+        ulong slot = 0,
+        ulong version = 1,
+        Action<ClusterTask>? with = null
+    )
     {
         var task = new ClusterTask
         {
@@ -47,44 +53,63 @@ internal static class Make
     }
 
     public static ClusterTask On(
-        string node, string id, string service = "web", TaskState state = TaskState.Running, Action<ClusterTask>? with = null) =>
-        Pending(id, service, with: task =>
+        string node,
+        string id,
+        string service = "web",
+        TaskState state = TaskState.Running,
+        Action<ClusterTask>? with = null
+    ) => Pending(id, service, with: task =>
         {
             task.NodeId = node;
             task.Status.State = state;
             with?.Invoke(task);
         });
 
-    public static Action<ClusterTask> Reserving(long cpus, long memory = 0, params (string Kind, long Count)[] generic) => task =>
-        task.Spec.Resources = new ResourceRequirements
-        {
-            Reservations = new Resources { NanoCpus = cpus, MemoryBytes = memory,
-            Generic = { generic.Select(g => Discrete(g.Kind, g.Count)) } },
-        };
-
-    public static Action<ClusterTask> Constrained(params string[] constraints) => task =>
-        task.Spec.Placement.Constraints.AddRange(constraints);
-
-    public static Action<ClusterTask> Publishing(uint port, PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp) => task =>
-        task.Endpoint = new Endpoint
-        {
-            Spec = new EndpointSpec
+    public static Action<ClusterTask> Reserving(long cpus, long memory = 0, params (string Kind, long Count)[] generic) =>
+        task =>
+            task.Spec.Resources = new ResourceRequirements
             {
-                Ports =
+                Reservations = new Resources
                 {
-                    new PortConfig
+                    NanoCpus = cpus,
+                    MemoryBytes = memory,
+                    Generic = { generic.Select(g => Discrete(g.Kind, g.Count)) },
+                },
+            };
+
+    public static Action<ClusterTask> Constrained(params string[] constraints) =>
+        task => task.Spec.Placement.Constraints.AddRange(constraints);
+
+    public static Action<ClusterTask> Publishing(uint port, PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp) =>
+        task =>
+            task.Endpoint = new Endpoint
+            {
+                Spec = new EndpointSpec
+                {
+                    Ports =
                     {
-                        PublishedPort = port, TargetPort = 80, Protocol = protocol, PublishMode = PortConfig.Types.PublishMode.Host,
+                        new PortConfig
+                        {
+                            PublishedPort = port,
+                            TargetPort = 80,
+                            Protocol = protocol,
+                            PublishMode = PortConfig.Types.PublishMode.Host,
+                        },
                     },
                 },
-            },
-        };
+            };
 
     public static GenericResource Discrete(string kind, long count) =>
-        new() { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        new()
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
+        };
 
     public static GenericResource Named(string kind, string name) =>
-        new() { NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name } };
+        new()
+        {
+            NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = name },
+        };
 
     public static NodeSet Nodes(params Node[] nodes)
     {

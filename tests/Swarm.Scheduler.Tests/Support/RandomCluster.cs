@@ -23,30 +23,30 @@ internal sealed class RandomCluster(ulong seed)
     public T Pick<T>(IReadOnlyList<T> list) => list[_random.Next(list.Count)];
 
     public Node Node(string id) => Make.Node(id, _random.Next(6), _random.Next(6), n =>
-    {
-        n.Role = OneIn(3) ? NodeRole.Manager : NodeRole.Worker;
-        n.Status.State = OneIn(6) ? NodeStatus.Types.State.Down : NodeStatus.Types.State.Ready;
-        n.Spec.Availability = OneIn(6) ? NodeSpec.Types.Availability.Drain : NodeSpec.Types.Availability.Active;
-        n.Description.Platform = OneIn(8) ? null : new Platform { Os = OneIn(4) ? "windows" : "linux", Architecture = "amd64" };
-        foreach (string label in new[] { "zone", "rack" })
         {
-            if (!OneIn(3))
+            n.Role = OneIn(3) ? NodeRole.Manager : NodeRole.Worker;
+            n.Status.State = OneIn(6) ? NodeStatus.Types.State.Down : NodeStatus.Types.State.Ready;
+            n.Spec.Availability = OneIn(6) ? NodeSpec.Types.Availability.Drain : NodeSpec.Types.Availability.Active;
+            n.Description.Platform = OneIn(8) ? null : new Platform { Os = OneIn(4) ? "windows" : "linux", Architecture = "amd64" };
+            foreach (string label in new[] { "zone", "rack" })
             {
-                n.Spec.Annotations.Labels.Add(label, Pick(["a", "b"]));
+                if (!OneIn(3))
+                {
+                    n.Spec.Annotations.Labels.Add(label, Pick(["a", "b"]));
+                }
             }
-        }
 
-        foreach (string plugin in new[] { "Runtime/docker", "Runtime/process", "Network/overlay" })
-        {
-            if (OneIn(2))
+            foreach (string plugin in new[] { "Runtime/docker", "Runtime/process", "Network/overlay" })
             {
-                n.Description.Engine.Plugins.Add(new PluginDescription { Type = plugin.Split('/')[0], Name = plugin.Split('/')[1] });
+                if (OneIn(2))
+                {
+                    n.Description.Engine.Plugins.Add(new PluginDescription { Type = plugin.Split('/')[0], Name = plugin.Split('/')[1] });
+                }
             }
-        }
 
-        n.Description.Resources.Generic.AddRange(Enumerable.Range(0, _random.Next(4)).Select(i => Make.Named("gpu", "u" + i)));
-        n.Description.Resources.Generic.AddRange(OneIn(2) ? [Make.Discrete("ssd", _random.Next(4))] : []);
-    });
+            n.Description.Resources.Generic.AddRange(Enumerable.Range(0, _random.Next(4)).Select(i => Make.Named("gpu", "u" + i)));
+            n.Description.Resources.Generic.AddRange(OneIn(2) ? [Make.Discrete("ssd", _random.Next(4))] : []);
+        });
 
     /// <summary>Creates the properties that all tasks of one service version have.</summary>
     public Action<ClusterTask> Shape()
@@ -72,9 +72,14 @@ internal sealed class RandomCluster(ulong seed)
         spec.Placement.Constraints.AddRange(OneIn(4) ? [Pick(["node.role==worker", "node.labels.zone!=a", "node.labels.rack==b"])] : []);
         spec.Placement.Platforms.AddRange(OneIn(6) ? [new Platform { Os = "linux" }] : []);
         spec.Placement.MaxReplicas = OneIn(4) ? 1UL + (ulong)_random.Next(2) : 0;
-        string[] labels = OneIn(3) ? OneIn(2) ? ["node.labels.zone", "node.labels.rack"] : ["node.labels.zone"] : [];
+        string[] labels = OneIn(3)
+            ? OneIn(2)
+                ? ["node.labels.zone", "node.labels.rack"]
+                : ["node.labels.zone"]
+            : [];
         spec.Placement.Preferences.AddRange(
-            labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } }));
+            labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } })
+        );
         Endpoint? endpoint = null;
         if (OneIn(5))
         {
@@ -100,8 +105,7 @@ internal sealed class RandomCluster(ulong seed)
     public ClusterTask Failed(string node, string service) => Make.On(node, "f" + _made++, service, TaskState.Failed);
 
     /// <summary>Creates a task that is already on a node, in a random state.</summary>
-    public ClusterTask Old(string node, Action<ClusterTask> shape) =>
-        Make.On(node, "o" + _made++, Pick(Services), Pick(States), t =>
+    public ClusterTask Old(string node, Action<ClusterTask> shape) => Make.On(node, "o" + _made++, Pick(Services), Pick(States), t =>
         {
             shape(t);
             t.DesiredState = OneIn(4) ? TaskState.Shutdown : TaskState.Running;

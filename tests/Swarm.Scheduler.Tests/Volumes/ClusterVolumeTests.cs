@@ -28,7 +28,9 @@ public sealed class ClusterVolumeTests
         Add("logs");
         Add("fast1", group: "fast");
 
-        string placed = Assert.Single(Run(WithMounts("t", ("data", "/data", false), ("group:fast", "/cache", false), ("logs", "/logs", true))));
+        string placed = Assert.Single(
+            Run(WithMounts("t", ("data", "/data", false), ("group:fast", "/cache", false), ("logs", "/logs", true)))
+        );
 
         Assert.EndsWith(": data:/data fast1:/cache logs:/logs", placed, StringComparison.Ordinal);
     }
@@ -92,7 +94,14 @@ public sealed class ClusterVolumeTests
     {
         Add("data", Scope.MultiNode);
         ClusterTask old = Make.On("n1", "old", with: Mount("data"));
-        old.Volumes.Add(new VolumeAttachment { Id = "id-data", Source = "data", Target = "/data" });
+        old.Volumes.Add(
+            new VolumeAttachment
+            {
+                Id = "id-data",
+                Source = "data",
+                Target = "/data",
+            }
+        );
         old.DesiredState = TaskState.Shutdown;
         _queue.TaskChanged(old, Make.Now);
         Assert.Contains("in use by another task", Assert.Single(Run(Mounting("t", "data"))), StringComparison.Ordinal);
@@ -204,38 +213,57 @@ public sealed class ClusterVolumeTests
         Assert.Equal(new VolumeAttachment { Id = "id-data", Source = "data" }, Assert.Single(placed.GetVolumes()));
     }
 
-    private static Node Node(string id, string zone, long max = 0) => Make.Node(id, with: node => node.Description.CsiInfo.Add(new NodeCSIInfo
-    {
-        PluginName = "nfs", NodeId = "csi-" + id, MaxVolumesPerNode = max, AccessibleTopology = new Topology { Segments = { ["zone"] = zone } },
-    }));
+    private static Node Node(string id, string zone, long max = 0) => Make.Node(id, with: node => node.Description.CsiInfo.Add(
+                new NodeCSIInfo
+                {
+                    PluginName = "nfs",
+                    NodeId = "csi-" + id,
+                    MaxVolumesPerNode = max,
+                    AccessibleTopology = new Topology { Segments = { ["zone"] = zone } },
+                }
+            ));
 
-    private static Volume Volume(string name, Scope scope = Scope.SingleNode, Sharing sharing = Sharing.None, string group = "") => new()
-    {
-        Id = "id-" + name,
-        Spec = new VolumeSpec
+    private static Volume Volume(string name, Scope scope = Scope.SingleNode, Sharing sharing = Sharing.None, string group = "") =>
+        new()
         {
-            Annotations = new Annotations { Name = name },
-            Driver = new Driver { Name = "nfs" },
-            Group = group,
-            AccessMode = new VolumeAccessMode { Scope = scope, Sharing = sharing },
-        },
-        VolumeInfo = new VolumeInfo { VolumeId = "plugin-" + name },
-    };
+            Id = "id-" + name,
+            Spec = new VolumeSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Driver = new Driver { Name = "nfs" },
+                Group = group,
+                AccessMode = new VolumeAccessMode { Scope = scope, Sharing = sharing },
+            },
+            VolumeInfo = new VolumeInfo { VolumeId = "plugin-" + name },
+        };
 
-    private static ClusterTask WithMounts(string id, params (string Source, string Target, bool IsReader)[] mounts) => Make.Pending(id, id, with: task =>
-        task.Spec.Container.Mounts.AddRange(mounts.Select(static m => new Mount
-        {
-            Type = MountType.Cluster, Source = m.Source, Target = m.Target, Readonly = m.IsReader,
-        })));
+    private static ClusterTask WithMounts(string id, params (string Source, string Target, bool IsReader)[] mounts) =>
+        Make.Pending(id, id, with: task => task.Spec.Container.Mounts.AddRange(
+                mounts.Select(static m => new Mount
+                {
+                    Type = MountType.Cluster,
+                    Source = m.Source,
+                    Target = m.Target,
+                    Readonly = m.IsReader,
+                })
+            ));
 
     private static ClusterTask Mounting(string id, string source, Action<ClusterTask>? with = null) => Make.Pending(id, id, with: task =>
-    {
-        Mount(source)(task);
-        with?.Invoke(task);
-    });
+        {
+            Mount(source)(task);
+            with?.Invoke(task);
+        });
 
     private static Action<ClusterTask> Mount(string source) =>
-        task => task.Spec.Container.Mounts.Add(new Mount { Type = MountType.Cluster, Source = source, Target = "/data" });
+        task =>
+            task.Spec.Container.Mounts.Add(
+                new Mount
+                {
+                    Type = MountType.Cluster,
+                    Source = source,
+                    Target = "/data",
+                }
+            );
 
     private static string NodeOf(string placement) => placement.Split(" -> ")[1].Split(':')[0];
 
@@ -245,7 +273,8 @@ public sealed class ClusterVolumeTests
         Sharing sharing = Sharing.None,
         string group = "",
         Action<Volume>? with = null,
-        PlacementQueue? queue = null)
+        PlacementQueue? queue = null
+    )
     {
         Volume volume = Volume(name, scope, sharing, group);
         with?.Invoke(volume);
@@ -261,12 +290,14 @@ public sealed class ClusterVolumeTests
         var log = new List<string>();
         Array.ForEach(tasks, task => queue.TaskChanged(task, Make.Now));
         while (queue.Run(Make.Now, decision =>
-        {
-            string volumes = string.Join(' ', decision.Volumes.Select(static v => $"{v.Id["id-".Length..]}:{v.Target}"));
-            log.Add(decision.Failure is { } why ? $"{decision.Task.Id}: {why.Text}" : $"{decision.Task.Id} -> {decision.NodeId}: {volumes}");
-            queue.TaskChanged(decision.Apply(new Timestamp()), Make.Now);
-            return PlacementResult.Applied;
-        }))
+            {
+                string volumes = string.Join(' ', decision.Volumes.Select(static v => $"{v.Id["id-".Length..]}:{v.Target}"));
+                log.Add(
+                    decision.Failure is { } why ? $"{decision.Task.Id}: {why.Text}" : $"{decision.Task.Id} -> {decision.NodeId}: {volumes}"
+                );
+                queue.TaskChanged(decision.Apply(new Timestamp()), Make.Now);
+                return PlacementResult.Applied;
+            }))
         {
             // Continue until the queue is idle.
         }

@@ -15,43 +15,48 @@ public sealed class ClusterTablesPropertyTests
 
     [Fact]
     public void Put_AnyHistory_ReportsEachChangeAndDependsOnlyOnTheObjects() =>
-        Gen.Select(Gen.Int[0, 2], Gen.Int[0, 3], Gen.Int[0, 15]).Array[1, 40].Sample(static steps =>
-        {
-            var tables = new ClusterTables(new HashSet<IPAddress>(), []);
-            var objects = new SortedDictionary<string, IStoreObject>(StringComparer.Ordinal);
-            string[] before = Results(tables);
-            foreach ((int kind, int number, int variant) in steps)
+        Gen.Select(Gen.Int[0, 2], Gen.Int[0, 3], Gen.Int[0, 15])
+            .Array[1, 40]
+            .Sample(static steps =>
             {
-                (IStoreObject o, bool isRemoved) = Create(kind, number, variant);
-                if (isRemoved)
+                var tables = new ClusterTables(new HashSet<IPAddress>(), []);
+                var objects = new SortedDictionary<string, IStoreObject>(StringComparer.Ordinal);
+                string[] before = Results(tables);
+                foreach ((int kind, int number, int variant) in steps)
                 {
-                    tables.Remove(o);
-                    objects.Remove(o.Id);
+                    (IStoreObject o, bool isRemoved) = Create(kind, number, variant);
+                    if (isRemoved)
+                    {
+                        tables.Remove(o);
+                        objects.Remove(o.Id);
+                    }
+                    else
+                    {
+                        tables.Put(o);
+                        objects[o.Id] = o;
+                    }
+
+                    string[] after = Results(tables);
+                    TableChanges changes = tables.TakeChanges();
+                    for (int i = 0; i < Queries.Length; i++)
+                    {
+                        Assert.True(
+                            after[i] == before[i] || changes.IsAll || changes.Services.Contains($"s{i}"),
+                            $"{before[i]} -> {after[i]}"
+                        );
+                    }
+
+                    before = after;
                 }
-                else
+
+                var again = new ClusterTables(new HashSet<IPAddress>(), []);
+                foreach (IStoreObject o in objects.Values.Reverse())
                 {
-                    tables.Put(o);
-                    objects[o.Id] = o;
+                    again.Put(o);
                 }
 
-                string[] after = Results(tables);
-                TableChanges changes = tables.TakeChanges();
-                for (int i = 0; i < Queries.Length; i++)
-                {
-                    Assert.True(after[i] == before[i] || changes.IsAll || changes.Services.Contains($"s{i}"), $"{before[i]} -> {after[i]}");
-                }
-
-                before = after;
-            }
-
-            var again = new ClusterTables(new HashSet<IPAddress>(), []);
-            foreach (IStoreObject o in objects.Values.Reverse())
-            {
-                again.Put(o);
-            }
-
-            Assert.Equal(before, Results(again));
-        });
+                Assert.Equal(before, Results(again));
+            });
 
     private static string[] Results(ClusterTables tables) =>
         [.. Queries.Select(q => string.Join(' ', tables.Find(q, out _).Select(static e => $"{e.Id}={e.Host}:{e.Port}")))];
@@ -75,13 +80,17 @@ public sealed class ClusterTablesPropertyTests
                 };
                 return (Make.Service($"s{number % 2}", $"web-{number % 2}", ports), isRemoved);
             default:
-                return (Make.Task(
-                    $"t{number}",
-                    $"s{number % 2}",
-                    $"n{variant % 3}",
-                    variant % 5 == 4 ? TaskState.Starting : TaskState.Running,
-                    variant % 4 == 3 ? TaskState.Shutdown : TaskState.Running,
-                    variant % 2 == 0 ? [] : [Make.Port(80, 32768 + (uint)variant)]), isRemoved);
+                return (
+                    Make.Task(
+                        $"t{number}",
+                        $"s{number % 2}",
+                        $"n{variant % 3}",
+                        variant % 5 == 4 ? TaskState.Starting : TaskState.Running,
+                        variant % 4 == 3 ? TaskState.Shutdown : TaskState.Running,
+                        variant % 2 == 0 ? [] : [Make.Port(80, 32768 + (uint)variant)]
+                    ),
+                    isRemoved
+                );
         }
     }
 }

@@ -9,7 +9,11 @@ namespace Swarm.ServiceDiscovery.Tests.Support;
 internal static class Make
 {
     public static Node Node(
-        string id, string address, NodeStatus.Types.State state = NodeStatus.Types.State.Ready, bool hasOverlays = false)
+        string id,
+        string address,
+        NodeStatus.Types.State state = NodeStatus.Types.State.Ready,
+        bool hasOverlays = false
+    )
     {
         var node = new Node
         {
@@ -26,12 +30,17 @@ internal static class Make
         return node;
     }
 
-    public static Service Service(string id, string name, params PortConfig[] ports) => new()
-    {
-        Id = id,
-        Spec = new ServiceSpec { Annotations = new Annotations { Name = name }, Endpoint = new EndpointSpec { Ports = { ports } } },
-        Endpoint = new Endpoint { Ports = { ports } },
-    };
+    public static Service Service(string id, string name, params PortConfig[] ports) =>
+        new()
+        {
+            Id = id,
+            Spec = new ServiceSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Endpoint = new EndpointSpec { Ports = { ports } },
+            },
+            Endpoint = new Endpoint { Ports = { ports } },
+        };
 
     public static ClusterTask Task(
         string id,
@@ -39,11 +48,16 @@ internal static class Make
         string node,
         TaskState state = TaskState.Running,
         TaskState desired = TaskState.Running,
-        params PortConfig[] reported)
+        params PortConfig[] reported
+    )
     {
         var task = new ClusterTask
         {
-            Id = id, ServiceId = service, NodeId = node, DesiredState = desired, Status = new ClusterTaskStatus { State = state },
+            Id = id,
+            ServiceId = service,
+            NodeId = node,
+            DesiredState = desired,
+            Status = new ClusterTaskStatus { State = state },
         };
         if (reported.Length > 0)
         {
@@ -54,8 +68,18 @@ internal static class Make
     }
 
     public static PortConfig Port(uint target, uint published, Mode mode = Mode.Host, string name = "") =>
-        new() { Name = name, TargetPort = target, PublishedPort = published, PublishMode = mode };
+        new()
+        {
+            Name = name,
+            TargetPort = target,
+            PublishedPort = published,
+            PublishMode = mode,
+        };
 
     public static Network Network(string id, string name) =>
-        new() { Id = id, Spec = new NetworkSpec { Annotations = new Annotations { Name = name } } };
+        new()
+        {
+            Id = id,
+            Spec = new NetworkSpec { Annotations = new Annotations { Name = name } },
+        };
 }

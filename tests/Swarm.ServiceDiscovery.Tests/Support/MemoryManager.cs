@@ -36,7 +36,8 @@ internal sealed class MemoryManager : IAsyncDisposable
             [Control.BindService(new ControlService(_writer, issuer)), Watch.BindService(_watch)],
             source,
             mailbox,
-            new InMemoryListenOptions { IsLocal = true });
+            new InMemoryListenOptions { IsLocal = true }
+        );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker);
     }
@@ -54,8 +55,7 @@ internal sealed class MemoryManager : IAsyncDisposable
         return manager;
     }
 
-    public Task WriteAsync(Action<IStoreTransaction> write) =>
-        _writer.SubmitAsync("test", write, TestContext.Current.CancellationToken);
+    public Task WriteAsync(Action<IStoreTransaction> write) => _writer.SubmitAsync("test", write, TestContext.Current.CancellationToken);
 
     public Task CreateAsync<T>(T o)
         where T : class, IStoreObject => WriteAsync(tx => tx.Create(o));

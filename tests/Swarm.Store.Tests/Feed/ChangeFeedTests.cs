@@ -130,7 +130,9 @@ public sealed class ChangeFeedTests
     {
         _index++;
         StoreChange[] list =
-            [.. Enumerable.Range(0, changes).Select(i => new StoreChange(ChangeAction.Create, null, Make.Named(kind, $"{i}", $"{i}")))];
+        [
+            .. Enumerable.Range(0, changes).Select(i => new StoreChange(ChangeAction.Create, null, Make.Named(kind, $"{i}", $"{i}"))),
+        ];
         _feed.Publish(new(new(_index, StoreView.Empty.Root), list, isReset: false));
     }
 }

@@ -42,8 +42,10 @@ internal sealed class ReplicaController : IController
         _start.UnionWith(context.DueTimers);
         foreach (string id in _start.ToArray())
         {
-            if (context.Head.Get<ClusterTask>(id) is { } task
-                && !context.TryUpdate(tx => tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Running }))))
+            if (
+                context.Head.Get<ClusterTask>(id) is { } task
+                && !context.TryUpdate(tx => tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Running })))
+            )
             {
                 return true;
             }
@@ -85,11 +87,13 @@ internal sealed class ReplicaController : IController
                 continue;
             }
 
-            if (!context.TryUpdate(tx =>
-            {
-                id = tx.Ids.NewId();
-                tx.Create(Make.Task(id, serviceId, here));
-            }))
+            if (
+                !context.TryUpdate(tx =>
+                {
+                    id = tx.Ids.NewId();
+                    tx.Create(Make.Task(id, serviceId, here));
+                })
+            )
             {
                 return false;
             }

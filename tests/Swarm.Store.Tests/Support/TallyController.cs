@@ -84,7 +84,10 @@ internal sealed class TallyController : IController
         }
 
         string text = _running.GetValueOrDefault(serviceId).ToString(CultureInfo.InvariantCulture);
-        var spec = new ConfigSpec { Annotations = new() { Name = IdOf(serviceId), Labels = { ["running"] = text } } };
+        var spec = new ConfigSpec
+        {
+            Annotations = new() { Name = IdOf(serviceId), Labels = { ["running"] = text } },
+        };
         if (old is null)
         {
             tx.Create(new Config { Id = IdOf(serviceId), Spec = spec });

@@ -13,7 +13,8 @@ internal sealed class WriterWorld
         IReadOnlyList<Func<IController>>? controllers = null,
         Action<StoreWriterOptions>? configure = null,
         Func<Mailbox, IProposer>? proposer = null,
-        ulong seed = 1)
+        ulong seed = 1
+    )
     {
         Loop = new(seed);
         SimulatedHost host = Loop.AddHost("manager");
@@ -55,10 +56,10 @@ internal sealed class WriterWorld
 
     /// <summary>Submits a command. After its entry is committed, it returns the object with the given id.</summary>
     public Task<Service?> Write(Action<IStoreTransaction> write, string answerId = "") => Writer.SubmitAsync<Service?>("test", tx =>
-    {
-        write(tx);
-        return r => r.Get<Service>(answerId);
-    });
+        {
+            write(tx);
+            return r => r.Get<Service>(answerId);
+        });
 
     public static SwarmErrorCode Rejected(Task task)
     {

@@ -9,25 +9,28 @@ public sealed class TreeComparisonTests
     private const int Large = 100_000;
 
     // Few keys cause many replacements and removals. Many keys cause deep trees.
-    private static readonly Gen<(int Kind, int Key)[]> Histories =
-        Gen.Int[1, 3000].SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 3000]);
+    private static readonly Gen<(int Kind, int Key)[]> Histories = Gen.Int[1, 3000]
+        .SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 3000]);
 
     [Fact]
-    public void Compare_AnyTwoVersions_FindsExactlyTheDifferences() => Gen.Select(Histories, Histories).Sample(
-        (first, second) =>
-        {
-            var tree = default(Tree<CountedKey, string>);
-            var model = new SortedDictionary<int, string>();
-            Apply(first, "a", ref tree, model);
-            Tree<CountedKey, string> before = tree;
-            var modelBefore = new SortedDictionary<int, string>(model);
-            Apply(second, "b", ref tree, model);
+    public void Compare_AnyTwoVersions_FindsExactlyTheDifferences() =>
+        Gen.Select(Histories, Histories)
+            .Sample(
+                (first, second) =>
+                {
+                    var tree = default(Tree<CountedKey, string>);
+                    var model = new SortedDictionary<int, string>();
+                    Apply(first, "a", ref tree, model);
+                    Tree<CountedKey, string> before = tree;
+                    var modelBefore = new SortedDictionary<int, string>(model);
+                    Apply(second, "b", ref tree, model);
 
-            Assert.Equal(Expected(modelBefore, model), Found(before, tree));
-            Assert.Equal(Expected(model, modelBefore), Found(tree, before));
-            Assert.Empty(TreeComparison.Compare(tree, tree));
-        },
-        iter: 200);
+                    Assert.Equal(Expected(modelBefore, model), Found(before, tree));
+                    Assert.Equal(Expected(model, modelBefore), Found(tree, before));
+                    Assert.Empty(TreeComparison.Compare(tree, tree));
+                },
+                iter: 200
+            );
 
     [Fact]
     public void Compare_ValuesOfFewKeysChanged_ReadsOnlyTheirNodes()
@@ -79,7 +82,11 @@ public sealed class TreeComparisonTests
     }
 
     private static void Apply(
-        (int Kind, int Key)[] history, string prefix, ref Tree<CountedKey, string> tree, SortedDictionary<int, string> model)
+        (int Kind, int Key)[] history,
+        string prefix,
+        ref Tree<CountedKey, string> tree,
+        SortedDictionary<int, string> model
+    )
     {
         object owner = new();
         foreach ((int kind, int key) in history)
@@ -99,14 +106,19 @@ public sealed class TreeComparisonTests
     }
 
     private static IEnumerable<(int Key, string? Before, string? After)> Expected(
-        SortedDictionary<int, string> before, SortedDictionary<int, string> after) =>
-        before.Keys.Union(after.Keys).Order()
+        SortedDictionary<int, string> before,
+        SortedDictionary<int, string> after
+    ) =>
+        before
+            .Keys.Union(after.Keys)
+            .Order()
             .Select(key => (key, before.GetValueOrDefault(key), after.GetValueOrDefault(key)))
             .Where(found => found.Item2 != found.Item3);
 
     private static IEnumerable<(int Key, string? Before, string? After)> Found(
-        Tree<CountedKey, string> before, Tree<CountedKey, string> after) =>
-        TreeComparison.Compare(before, after).Select(found => (found.Key.Number, found.Before, found.After));
+        Tree<CountedKey, string> before,
+        Tree<CountedKey, string> after
+    ) => TreeComparison.Compare(before, after).Select(found => (found.Key.Number, found.Before, found.After));
 
     private readonly record struct CountedKey(int Number) : ITreeKey<CountedKey>
     {

@@ -7,95 +7,103 @@ namespace Swarm.Store.Tests.Trees;
 public sealed class TreeTests
 {
     // Few keys cause many replacements and removals. Many keys cause deep trees.
-    private static readonly Gen<(int Keys, (int Kind, int Key)[] Operations)> Histories =
-        Gen.Int[1, 3000].SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 4000].Select(ops => (keys, ops)));
+    private static readonly Gen<(int Keys, (int Kind, int Key)[] Operations)> Histories = Gen.Int[1, 3000]
+        .SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 4000].Select(ops => (keys, ops)));
 
     [Fact]
-    public void Tree_AnyHistory_EqualsASortedDictionaryAndKeepsOldSnapshots() => Histories.Sample(
-        history =>
-        {
-            var model = new SortedDictionary<string, int>(StringComparer.Ordinal);
-            var tree = default(Tree<IdKey, int>);
-            object owner = new();
-            var snapshots = new List<(Tree<IdKey, int> Tree, KeyValuePair<string, int>[] Model)>();
-            int step = 0;
-            foreach ((int kind, int number) in history.Operations)
+    public void Tree_AnyHistory_EqualsASortedDictionaryAndKeepsOldSnapshots() =>
+        Histories.Sample(
+            history =>
             {
-                string key = Key(number);
-                step++;
-                if (kind == 0)
+                var model = new SortedDictionary<string, int>(StringComparer.Ordinal);
+                var tree = default(Tree<IdKey, int>);
+                object owner = new();
+                var snapshots = new List<(Tree<IdKey, int> Tree, KeyValuePair<string, int>[] Model)>();
+                int step = 0;
+                foreach ((int kind, int number) in history.Operations)
                 {
-                    // A new owner freezes the tree: later writes must not modify the existing nodes.
-                    owner = new();
-                    if (snapshots.Count < 20)
+                    string key = Key(number);
+                    step++;
+                    if (kind == 0)
                     {
-                        snapshots.Add((tree, [.. model]));
+                        // A new owner freezes the tree: later writes must not modify the existing nodes.
+                        owner = new();
+                        if (snapshots.Count < 20)
+                        {
+                            snapshots.Add((tree, [.. model]));
+                        }
+                    }
+                    else if (kind <= 5)
+                    {
+                        tree = tree.Set(new(key), step, owner);
+                        model[key] = step;
+                    }
+                    else
+                    {
+                        tree = tree.Remove(new(key), owner);
+                        model.Remove(key);
                     }
                 }
-                else if (kind <= 5)
-                {
-                    tree = tree.Set(new(key), step, owner);
-                    model[key] = step;
-                }
-                else
-                {
-                    tree = tree.Remove(new(key), owner);
-                    model.Remove(key);
-                }
-            }
 
-            AssertEqual(model, tree);
-            foreach ((Tree<IdKey, int> old, KeyValuePair<string, int>[] expected) in snapshots)
-            {
-                AssertEqual(expected, old);
-            }
-        },
-        iter: 150);
+                AssertEqual(model, tree);
+                foreach ((Tree<IdKey, int> old, KeyValuePair<string, int>[] expected) in snapshots)
+                {
+                    AssertEqual(expected, old);
+                }
+            },
+            iter: 150
+        );
 
     [Fact]
-    public void From_AnyKey_StartsAtTheFirstKeyNotBelow() => Gen.Select(Gen.Int[0, 500].Array[0, 600], Gen.Int[0, 500]).Sample(
-        (numbers, context) =>
-        {
-            var tree = default(Tree<IdKey, int>);
-            object owner = new();
-            foreach (int number in numbers)
-            {
-                tree = tree.Set(new(Key(number)), number, owner);
-            }
+    public void From_AnyKey_StartsAtTheFirstKeyNotBelow() =>
+        Gen.Select(Gen.Int[0, 500].Array[0, 600], Gen.Int[0, 500])
+            .Sample(
+                (numbers, context) =>
+                {
+                    var tree = default(Tree<IdKey, int>);
+                    object owner = new();
+                    foreach (int number in numbers)
+                    {
+                        tree = tree.Set(new(Key(number)), number, owner);
+                    }
 
-            var found = new List<int>();
-            foreach ((IdKey _, int value) in tree.From(new(Key(context))))
-            {
-                found.Add(value);
-            }
+                    var found = new List<int>();
+                    foreach ((IdKey _, int value) in tree.From(new(Key(context))))
+                    {
+                        found.Add(value);
+                    }
 
-            Assert.Equal(numbers.Where(n => n >= context).Distinct().Order(), found);
-        },
-        iter: 300);
+                    Assert.Equal(numbers.Where(n => n >= context).Distinct().Order(), found);
+                },
+                iter: 300
+            );
 
     [Fact]
-    public void Remove_EverythingInAnyOrder_LeavesAnEmptyTree() => Gen.Shuffle(Enumerable.Range(0, 2000).ToArray()).Sample(
-        order =>
-        {
-            var tree = default(Tree<IdKey, int>);
-            object owner = new();
-            for (int i = 0; i < order.Length; i++)
-            {
-                tree = tree.Set(new(Key(i)), i, owner);
-            }
+    public void Remove_EverythingInAnyOrder_LeavesAnEmptyTree() =>
+        Gen.Shuffle(Enumerable.Range(0, 2000).ToArray())
+            .Sample(
+                order =>
+                {
+                    var tree = default(Tree<IdKey, int>);
+                    object owner = new();
+                    for (int i = 0; i < order.Length; i++)
+                    {
+                        tree = tree.Set(new(Key(i)), i, owner);
+                    }
 
-            foreach (int number in order)
-            {
-                Assert.True(tree.TryGet(new(Key(number)), out int value));
-                Assert.Equal(number, value);
-                tree = tree.Remove(new(Key(number)), owner);
-                Assert.False(tree.TryGet(new(Key(number)), out _));
-            }
+                    foreach (int number in order)
+                    {
+                        Assert.True(tree.TryGet(new(Key(number)), out int value));
+                        Assert.Equal(number, value);
+                        tree = tree.Remove(new(Key(number)), owner);
+                        Assert.False(tree.TryGet(new(Key(number)), out _));
+                    }
 
-            Assert.Equal(0, tree.Count);
-            Assert.False(tree.GetEnumerator().MoveNext());
-        },
-        iter: 10);
+                    Assert.Equal(0, tree.Count);
+                    Assert.False(tree.GetEnumerator().MoveNext());
+                },
+                iter: 10
+            );
 
     [Theory]
     [InlineData(1_000, 3)]
@@ -125,8 +133,12 @@ public sealed class TreeTests
     {
         IndexKey[] ordered =
         [
-            new("", "", 0, "b"), new("", "", 9, "a"), new("", "A", 0, "a"),
-            new("A", "", 0, "z"), new("Z", "", 0, "a"), new("a", "", 0, "a"),
+            new("", "", 0, "b"),
+            new("", "", 9, "a"),
+            new("", "A", 0, "a"),
+            new("A", "", 0, "z"),
+            new("Z", "", 0, "a"),
+            new("a", "", 0, "a"),
         ];
         for (int i = 0; i < ordered.Length; i++)
         {

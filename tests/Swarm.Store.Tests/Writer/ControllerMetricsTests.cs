@@ -14,18 +14,18 @@ public sealed class ControllerMetricsTests
         const string name = nameof(Controller_CountsEvents_AreMetricsWithItsName);
         using var events = new MetricRecorder("swarm.store.controller.events");
         using var runs = new MetricRecorder("swarm.store.controller.duration");
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController(name)
-            {
-                OnRun = static context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController(name)
                 {
-                    context.CountEvent("restart");
-                    context.CountEvent("restart");
-                    context.CountEvent("placement");
-                    return false;
+                    OnRun = static context =>
+                    {
+                        context.CountEvent("restart");
+                        context.CountEvent("restart");
+                        context.CountEvent("placement");
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
 
         Assert.Equal([1, 1], events.Read(("controller", name), ("event", "restart")));

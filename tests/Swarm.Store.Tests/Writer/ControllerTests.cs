@@ -27,21 +27,22 @@ public sealed class ControllerTests
         const int Tasks = 300;
         var spec = new TaskSpec { Container = new() { Image = new string('i', 10_000) } };
         int[] done = [0, 0];
-        Func<IController> Writer(int number, Func<int> count, Action<IStoreTransaction, string> write) => () => new ScriptedController($"c{number}")
-        {
-            OnRun = context =>
-            {
-                while (done[number] < count() && context.TryUpdate(tx => write(tx, $"t{done[number]}")))
+        Func<IController> Writer(int number, Func<int> count, Action<IStoreTransaction, string> write) =>
+            () =>
+                new ScriptedController($"c{number}")
                 {
-                    done[number]++;
-                }
+                    OnRun = context =>
+                    {
+                        while (done[number] < count() && context.TryUpdate(tx => write(tx, $"t{done[number]}")))
+                        {
+                            done[number]++;
+                        }
 
-                return false;
-            },
-        };
+                        return false;
+                    },
+                };
 
-        WriterWorld world = new WriterWorld(
-        [
+        WriterWorld world = new WriterWorld([
             Writer(0, () => Tasks, (tx, id) => tx.Create(Make.Task(id, "s").WithSpec(spec))),
             Writer(1, () => done[0], (tx, id) => tx.Update(tx.Get<ClusterTask>(id)!.WithNodeId("n"))),
         ]).Lead();
@@ -62,23 +63,23 @@ public sealed class ControllerTests
     [Fact]
     public void OnChanged_SeesEveryChangeInOrder_ItsOwnBeforeTryUpdateReturns()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnObserve = (change, head) =>
-                    _events.Add($"{change.Action} {change.Subject.Id} {head.Get<Service>(change.Subject.Id) is not null}"),
-                OnRun = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    if (context.Head.Get<Service>("b") is null && context.Head.Get<Service>("a") is not null)
+                    OnObserve = (change, head) =>
+                        _events.Add($"{change.Action} {change.Subject.Id} {head.Get<Service>(change.Subject.Id) is not null}"),
+                    OnRun = context =>
                     {
-                        Assert.True(context.TryUpdate(tx => tx.Create(Make.Service("b", "b"))));
-                        _events.Add("returned");
-                    }
+                        if (context.Head.Get<Service>("b") is null && context.Head.Get<Service>("a") is not null)
+                        {
+                            Assert.True(context.TryUpdate(tx => tx.Create(Make.Service("b", "b"))));
+                            _events.Add("returned");
+                        }
 
-                    return false;
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
         world.Write(tx => tx.Create(Make.Service("a", "a")));
         world.Settle();
@@ -93,26 +94,28 @@ public sealed class ControllerTests
     {
         int left = 25;
         WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("busy")
-            {
-                OnRun = context =>
-                {
-                    while (left > 0)
+            [
+                () =>
+                    new ScriptedController("busy")
                     {
-                        if (!context.TryUpdate(tx => tx.Create(Make.Task(tx.Ids.NewId(), "s"))))
+                        OnRun = context =>
                         {
-                            return true;
-                        }
+                            while (left > 0)
+                            {
+                                if (!context.TryUpdate(tx => tx.Create(Make.Task(tx.Ids.NewId(), "s"))))
+                                {
+                                    return true;
+                                }
 
-                        left--;
-                    }
+                                left--;
+                            }
 
-                    return false;
-                },
-            },
-        ],
-            o => o.MaxWritesPerController = 10);
+                            return false;
+                        },
+                    },
+            ],
+            o => o.MaxWritesPerController = 10
+        );
         world.Manual.Begin();
         world.Loop.RunUntil(() => world.Manual.Proposed.Count == 1, TimeSpan.Zero);
         world.Write(tx => tx.Create(Make.Service("a", "a")));
@@ -127,53 +130,56 @@ public sealed class ControllerTests
     [Fact]
     public void Budget_UsedUpByOne_LeavesTheOthersTheirs()
     {
-        WriterWorld world = new WriterWorld(
-            [() => Busy("one"), () => Busy("two")],
-            o => o.MaxWritesPerController = 3);
+        WriterWorld world = new WriterWorld([() => Busy("one"), () => Busy("two")], o => o.MaxWritesPerController = 3);
         world.Manual.Begin();
         world.Loop.RunUntil(() => world.Manual.Proposed.Count == 2, TimeSpan.Zero);
 
-        Assert.All(
-            world.Manual.Proposed,
-            p => Assert.Equal("one one one two two two", string.Join(' ', p.Request!.Action.Select(a => a.Task.ServiceId))));
+        Assert.All(world.Manual.Proposed, p =>
+            Assert.Equal("one one one two two two", string.Join(' ', p.Request!.Action.Select(a => a.Task.ServiceId)))
+        );
 
-        static ScriptedController Busy(string name) => new(name)
-        {
-            OnRun = context =>
+        static ScriptedController Busy(string name) =>
+            new(name)
             {
-                while (context.TryUpdate(tx => tx.Create(Make.Task(tx.Ids.NewId(), name))))
+                OnRun = context =>
                 {
-                }
+                    while (context.TryUpdate(tx => tx.Create(Make.Task(tx.Ids.NewId(), name)))) { }
 
-                return true;
-            },
-        };
+                    return true;
+                },
+            };
     }
 
     [Fact]
     public void TransactionThatThrows_IsRolledBackAlone()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnRun = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    if (context.Head.Count<Service>() > 0)
+                    OnRun = context =>
                     {
-                        return false;
-                    }
+                        if (context.Head.Count<Service>() > 0)
+                        {
+                            return false;
+                        }
 
-                    context.TryUpdate(tx => tx.Create(Make.Service("a", "a")));
-                    _events.Add(Assert.Throws<SwarmException>(() => context.TryUpdate(tx =>
-                    {
-                        tx.Create(Make.Service("b", "b"));
-                        tx.Create(Make.Service("c", "A"));
-                    })).Code.ToString());
-                    context.TryUpdate(tx => tx.Create(Make.Service("d", "d")));
-                    return false;
+                        context.TryUpdate(tx => tx.Create(Make.Service("a", "a")));
+                        _events.Add(
+                            Assert
+                                .Throws<SwarmException>(() =>
+                                    context.TryUpdate(tx =>
+                                    {
+                                        tx.Create(Make.Service("b", "b"));
+                                        tx.Create(Make.Service("c", "A"));
+                                    })
+                                )
+                                .Code.ToString()
+                        );
+                        context.TryUpdate(tx => tx.Create(Make.Service("d", "d")));
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
         world.CommitNext();
 
@@ -186,8 +192,15 @@ public sealed class ControllerTests
     public void TransactionLargerThanAnEntry_IsAnErrorAndTheTermContinues()
     {
         WriterWorld world = new WriterWorld(
-            [() => new ScriptedController("big") { OnRun = context => context.TryUpdate(tx => tx.Create(Make.Task("t", new string('x', 3000)))) }],
-            o => o.MaxEntryBytes = 2000).Lead();
+            [
+                () =>
+                    new ScriptedController("big")
+                    {
+                        OnRun = context => context.TryUpdate(tx => tx.Create(Make.Task("t", new string('x', 3000)))),
+                    },
+            ],
+            o => o.MaxEntryBytes = 2000
+        ).Lead();
 
         Assert.Equal(1, world.Writer.Counters.Errors);
         Assert.True(world.Writer.IsLeading);
@@ -198,27 +211,27 @@ public sealed class ControllerTests
     public void Timers_ComeDueOnceByTime_AndCanBeMovedAndTakenAway()
     {
         DateTimeOffset begin = default;
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnBegin = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    begin = context.Now;
-                    context.SetTimer("late", context.Now + TimeSpan.FromSeconds(5));
-                    context.SetTimer("early", context.Now + TimeSpan.FromSeconds(2));
-                    context.SetTimer("moved", context.Now + TimeSpan.FromSeconds(1));
-                    context.SetTimer("moved", context.Now + TimeSpan.FromSeconds(3));
-                    context.SetTimer("never", context.Now + TimeSpan.FromSeconds(4));
-                    context.SetTimer("far", context.Now + TimeSpan.FromDays(100));
+                    OnBegin = context =>
+                    {
+                        begin = context.Now;
+                        context.SetTimer("late", context.Now + TimeSpan.FromSeconds(5));
+                        context.SetTimer("early", context.Now + TimeSpan.FromSeconds(2));
+                        context.SetTimer("moved", context.Now + TimeSpan.FromSeconds(1));
+                        context.SetTimer("moved", context.Now + TimeSpan.FromSeconds(3));
+                        context.SetTimer("never", context.Now + TimeSpan.FromSeconds(4));
+                        context.SetTimer("far", context.Now + TimeSpan.FromDays(100));
+                    },
+                    OnRun = context =>
+                    {
+                        context.CancelTimer("never");
+                        _events.AddRange(context.DueTimers.Select(k => $"{k} {(context.Now - begin).TotalSeconds}"));
+                        return false;
+                    },
                 },
-                OnRun = context =>
-                {
-                    context.CancelTimer("never");
-                    _events.AddRange(context.DueTimers.Select(k => $"{k} {(context.Now - begin).TotalSeconds}"));
-                    return false;
-                },
-            },
         ]).Lead();
         world.Loop.RunFor(TimeSpan.FromDays(101));
 
@@ -229,17 +242,17 @@ public sealed class ControllerTests
     [Fact]
     public void Timers_EndWithTheTerm()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnBegin = context => context.SetTimer($"t{_events.Count}", context.Now + TimeSpan.FromSeconds(2)),
-                OnRun = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    _events.AddRange(context.DueTimers);
-                    return false;
+                    OnBegin = context => context.SetTimer($"t{_events.Count}", context.Now + TimeSpan.FromSeconds(2)),
+                    OnRun = context =>
+                    {
+                        _events.AddRange(context.DueTimers);
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
         world.Loop.RunFor(TimeSpan.FromSeconds(1));
         world.Manual.Listener.StoppedLeading(1);
@@ -267,7 +280,8 @@ public sealed class ControllerTests
                     };
                 },
             ],
-            proposer: log => new LocalProposer(log, delayAfterStepDown: TimeSpan.FromSeconds(1)));
+            proposer: log => new LocalProposer(log, delayAfterStepDown: TimeSpan.FromSeconds(1))
+        );
         world.Settle();
         Task<Service?> answer = world.Write(tx => tx.Create(Make.Service("a", "one")), "a");
         world.Settle();
@@ -285,13 +299,13 @@ public sealed class ControllerTests
     [Fact]
     public void OnChangedThatFails_IsLoggedOncePerVersionOfTheObject_AndTheTermContinues()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnObserve = (change, _) => _events.Add(
-                    change.Subject.Id == "bad" ? throw new InvalidOperationException("a defect") : change.Subject.Id),
-            },
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
+                {
+                    OnObserve = (change, _) =>
+                        _events.Add(change.Subject.Id == "bad" ? throw new InvalidOperationException("a defect") : change.Subject.Id),
+                },
         ]).Lead();
         world.Write(tx =>
         {
@@ -312,20 +326,20 @@ public sealed class ControllerTests
     [Fact]
     public void TrySkip_ObjectOfAnyStep_IsLoggedOnceAndNotForInternalErrors()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnBegin = context => Assert.True(context.TrySkip(Make.Service("a", "a"), new InvalidOperationException("a defect"))),
-                OnRun = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    Assert.True(context.TrySkip(Make.Service("a", "a"), new InvalidOperationException("a defect")));
-                    Assert.True(context.TrySkip(Make.Service("b", "b"), new InvalidOperationException("a defect")));
-                    Assert.False(context.TrySkip(Make.Service("c", "c"), new StoreInvariantException("an internal error")));
-                    _events.Add("ran");
-                    return false;
+                    OnBegin = context => Assert.True(context.TrySkip(Make.Service("a", "a"), new InvalidOperationException("a defect"))),
+                    OnRun = context =>
+                    {
+                        Assert.True(context.TrySkip(Make.Service("a", "a"), new InvalidOperationException("a defect")));
+                        Assert.True(context.TrySkip(Make.Service("b", "b"), new InvalidOperationException("a defect")));
+                        Assert.False(context.TrySkip(Make.Service("c", "c"), new StoreInvariantException("an internal error")));
+                        _events.Add("ran");
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
         world.Settle();
 
@@ -338,8 +352,7 @@ public sealed class ControllerTests
     public void Wake_RunsControllersWithoutAChange()
     {
         int runs = 0;
-        WriterWorld world = new WriterWorld(
-            [() => new ScriptedController("one") { OnRun = _ => ++runs < 0 }]).Lead();
+        WriterWorld world = new WriterWorld([() => new ScriptedController("one") { OnRun = _ => ++runs < 0 }]).Lead();
         Assert.Equal(1, runs);
         world.Writer.Wake();
         world.Settle();
@@ -352,8 +365,7 @@ public sealed class ControllerTests
     public void Run_SaysMoreWithoutHavingWritten_RunsOnceInEachTurnUntilItIsDone()
     {
         int runs = 0;
-        WriterWorld world = new WriterWorld(
-            [() => new ScriptedController("one") { OnRun = _ => ++runs < 4 }]).Lead();
+        WriterWorld world = new WriterWorld([() => new ScriptedController("one") { OnRun = _ => ++runs < 4 }]).Lead();
 
         Assert.Equal(4, runs);
         Assert.Equal(4, world.Writer.Counters.Turns);
@@ -363,21 +375,21 @@ public sealed class ControllerTests
     [Fact]
     public void Head_EnumeratedWhileWriting_ShowsTheStateAtItsCall()
     {
-        WriterWorld world = new WriterWorld(
-        [
-            () => new ScriptedController("one")
-            {
-                OnRun = context =>
+        WriterWorld world = new WriterWorld([
+            () =>
+                new ScriptedController("one")
                 {
-                    foreach (ClusterTask task in context.Head.TasksByService("s"))
+                    OnRun = context =>
                     {
-                        Assert.True(context.TryUpdate(tx => tx.Remove<ClusterTask>(task.Id)));
-                        _events.Add(task.Id);
-                    }
+                        foreach (ClusterTask task in context.Head.TasksByService("s"))
+                        {
+                            Assert.True(context.TryUpdate(tx => tx.Remove<ClusterTask>(task.Id)));
+                            _events.Add(task.Id);
+                        }
 
-                    return false;
+                        return false;
+                    },
                 },
-            },
         ]).Lead();
         world.Write(tx =>
         {
@@ -426,16 +438,18 @@ public sealed class ControllerTests
     }
 
     // Creates one service when another service exists.
-    private static Func<IController> Follow(string make, string after) => () => new ScriptedController(make)
-    {
-        OnRun = context =>
-        {
-            if (context.Head.Get<Service>(after) is not null && context.Head.Get<Service>(make) is null)
+    private static Func<IController> Follow(string make, string after) =>
+        () =>
+            new ScriptedController(make)
             {
-                Assert.True(context.TryUpdate(tx => tx.Create(Make.Service(make, make))));
-            }
+                OnRun = context =>
+                {
+                    if (context.Head.Get<Service>(after) is not null && context.Head.Get<Service>(make) is null)
+                    {
+                        Assert.True(context.TryUpdate(tx => tx.Create(Make.Service(make, make))));
+                    }
 
-            return false;
-        },
-    };
+                    return false;
+                },
+            };
 }

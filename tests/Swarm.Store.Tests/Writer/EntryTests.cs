@@ -15,7 +15,9 @@ public sealed class EntryTests
     {
         WriterWorld world = new WriterWorld().Lead();
         Task<Service?>[] answers =
-            [.. Enumerable.Range(0, 100).Select(i => world.Write(tx => tx.Create(Make.Service($"{i}", $"{i}")), $"{i}"))];
+        [
+            .. Enumerable.Range(0, 100).Select(i => world.Write(tx => tx.Create(Make.Service($"{i}", $"{i}")), $"{i}")),
+        ];
         world.Settle();
         Assert.Single(world.Manual.Proposed);
         world.CommitNext();
@@ -30,20 +32,22 @@ public sealed class EntryTests
         var ids = new List<string>();
         Task<ulong>[] answers =
         [
-            .. Enumerable.Range(0, 10).Select(i => world.Writer.SubmitAsync<ulong>("test", tx =>
-            {
-                string id = tx.Ids.NewId();
-                ids.Add(id);
-                ulong index = tx.EntryIndex;
-                tx.Create(Make.Service(id, $"name-{i}").WithSpecVersion(new() { Index = index }));
-                tx.Create(Make.Task("t" + id, id).WithNodeId(new string('x', 300)));
-                return r =>
-                {
-                    Assert.Equal(index, r.Get<Service>(id)!.Meta.Version.Index);
-                    Assert.Equal(index, r.Get<ClusterTask>("t" + id)!.Meta.Version.Index);
-                    return index;
-                };
-            })),
+            .. Enumerable
+                .Range(0, 10)
+                .Select(i => world.Writer.SubmitAsync<ulong>("test", tx =>
+                    {
+                        string id = tx.Ids.NewId();
+                        ids.Add(id);
+                        ulong index = tx.EntryIndex;
+                        tx.Create(Make.Service(id, $"name-{i}").WithSpecVersion(new() { Index = index }));
+                        tx.Create(Make.Task("t" + id, id).WithNodeId(new string('x', 300)));
+                        return r =>
+                        {
+                            Assert.Equal(index, r.Get<Service>(id)!.Meta.Version.Index);
+                            Assert.Equal(index, r.Get<ClusterTask>("t" + id)!.Meta.Version.Index);
+                            return index;
+                        };
+                    })),
         ];
         world.Settle();
         Assert.True(world.Manual.Proposed.Count > 3);
@@ -99,7 +103,9 @@ public sealed class EntryTests
             o.MaxEntryBytes = 1024;
         }).Lead();
         Task[] answers =
-            [.. Enumerable.Range(0, 6).Select(i => world.Write(tx => tx.Create(Make.Task($"{i}", "s").WithNodeId(new string('x', 500)))))];
+        [
+            .. Enumerable.Range(0, 6).Select(i => world.Write(tx => tx.Create(Make.Task($"{i}", "s").WithNodeId(new string('x', 500))))),
+        ];
         world.Settle();
         for (int i = 1; i <= 6; i++)
         {
@@ -200,9 +206,7 @@ public sealed class EntryTests
         world.CommitNext();
 
         Assert.True(feed.TryRead(out FeedItem? item));
-        Assert.Equal(
-            [(ChangeAction.Create, "a"), (ChangeAction.Create, "c")],
-            item.Changes.Select(c => (c.Action, c.Subject.Id)));
+        Assert.Equal([(ChangeAction.Create, "a"), (ChangeAction.Create, "c")], item.Changes.Select(c => (c.Action, c.Subject.Id)));
         Assert.True(world.Writer.Committed.Get<Service>("a")!.PendingDelete);
     }
 
@@ -248,7 +252,14 @@ public sealed class EntryTests
             new() { Action = { ReplyTests.Create(Make.Service("c", "x")), Action(StoreActionKind.StoreActionUpdate, "z") } },
             new()
             {
-                Action = { new StoreAction { Action = StoreActionKind.StoreActionCreate, Resource = new() { Id = "r", Kind = "none" } } },
+                Action =
+                {
+                    new StoreAction
+                    {
+                        Action = StoreActionKind.StoreActionCreate,
+                        Resource = new() { Id = "r", Kind = "none" },
+                    },
+                },
             },
             new() { Action = { ReplyTests.Create(Make.Service("c", "x")), new StoreAction() } },
         ];
@@ -296,8 +307,15 @@ public sealed class EntryTests
         Service service = Make.Service("s", "web").WithSpecVersion(new() { Index = 4 });
         service.Spec.Task = spec;
         InternalRaftRequest request = new() { Action = { ReplyTests.Create(service) } };
-        foreach ((string id, TaskSpec own, ulong version) in
-            new[] { ("a", spec, 4ul), ("b", spec, 4ul), ("c", spec, 3ul), ("d", new() { ForceUpdate = 1 }, 4ul) })
+        foreach (
+            (string id, TaskSpec own, ulong version) in new[]
+            {
+                ("a", spec, 4ul),
+                ("b", spec, 4ul),
+                ("c", spec, 3ul),
+                ("d", new() { ForceUpdate = 1 }, 4ul),
+            }
+        )
         {
             ClusterTask task = Make.Task(id, "s").WithSpec(own).WithSpecVersion(new() { Index = version });
             request.Action.Add(new StoreAction { Action = StoreActionKind.StoreActionCreate, Task = task });
@@ -322,13 +340,21 @@ public sealed class EntryTests
         Service service = Make.Service("service", "web");
         service.Spec.Task = new() { LogDriver = new() { Name = "json-file" } };
         var node = new Node { Id = "node" };
-        ClusterTask task = Make.Task("task", service.Id, nodeId: node.Id).WithSpec(service.Spec.Task)
-            .WithServiceAnnotations(service.Spec.Annotations).WithLogDriver(service.Spec.Task.LogDriver);
+        ClusterTask task = Make.Task("task", service.Id, nodeId: node.Id)
+            .WithSpec(service.Spec.Task)
+            .WithServiceAnnotations(service.Spec.Annotations)
+            .WithLogDriver(service.Spec.Task.LogDriver);
         var view = StoreView.FromObjects(1, [service, node]);
         string? id = null;
         foreach (StoreActionKind kind in (StoreActionKind[])[StoreActionKind.StoreActionCreate, StoreActionKind.StoreActionUpdate])
         {
-            var request = new InternalRaftRequest { Action = { new StoreAction { Action = kind, Task = task } } };
+            var request = new InternalRaftRequest
+            {
+                Action =
+                {
+                    new StoreAction { Action = kind, Task = task },
+                },
+            };
             view = view.Apply(view.Index + 1, InternalRaftRequest.Parser.ParseFrom(request.ToByteArray()), out _);
 
             ClusterTask stored = view.Get<ClusterTask>(task.Id)!;
@@ -347,7 +373,9 @@ public sealed class EntryTests
     {
         var network = new Network
         {
-            Id = "net", Spec = new() { Annotations = new() { Name = "back" } }, DriverState = new() { Name = "overlay" },
+            Id = "net",
+            Spec = new() { Annotations = new() { Name = "back" } },
+            DriverState = new() { Name = "overlay" },
         };
         Service service = Make.Service("s", "web").WithEndpoint(new() { Ports = { new PortConfig { PublishedPort = 30000 } } });
         NetworkAttachment attachment = new() { Network = network, Addresses = { "10.0.1.5/24" } };
@@ -358,7 +386,10 @@ public sealed class EntryTests
             Networks = { network },
             Services = { service },
             Tasks = { task, old },
-            Nodes = { new Node { Id = "n", Attachments = { attachment } } },
+            Nodes =
+            {
+                new Node { Id = "n", Attachments = { attachment } },
+            },
         };
         StoreSnapshot copy = StoreSnapshot.Parser.ParseFrom(snapshot.ToByteArray());
 

@@ -78,7 +78,8 @@ public sealed class FaultyHistoryTests
                 o.MaxWritesPerController = 1 + random.Next(6);
             },
             mailbox => log = new(faulty = new(mailbox, seed, new() { FaultyTerms = 8 })),
-            seed);
+            seed
+        );
         var run = new Run(world, log!, faulty);
         for (int i = 0; i < 80; i++)
         {
@@ -127,8 +128,7 @@ public sealed class FaultyHistoryTests
         {
             before = writer.Committed.Index;
             run.World.Loop.RunFor(2 * ReplicaController.StartTime);
-        }
-        while ((writer.Committed.Index != before || !writer.IsLeading) && ++rounds < 100);
+        } while ((writer.Committed.Index != before || !writer.IsLeading) && ++rounds < 100);
 
         Assert.True(writer.IsLeading && writer.Counters.IsIdle);
         Assert.Equal(0, writer.Counters.Errors);
@@ -156,7 +156,6 @@ public sealed class FaultyHistoryTests
                     known.Add(key, added);
                 }
             }
-
         }
 
         StoreView end = run.World.Writer.Committed;
@@ -231,7 +230,8 @@ public sealed class FaultyHistoryTests
             {
                 Assert.True(
                     written.TryGetValue(sent.Saw, out int seen) && seen <= sent.ToldAt,
-                    $"{sent} completed at {sent.ToldAt}, but depends on {sent.Saw} in entry {seen}");
+                    $"{sent} completed at {sent.ToldAt}, but depends on {sent.Saw} in entry {seen}"
+                );
                 Assert.Equal(seen, (int)sent.SawVersion);
             }
         }
@@ -240,8 +240,9 @@ public sealed class FaultyHistoryTests
     private static void CheckConverged(Run faulty)
     {
         RecordingProposer? log = null;
-        var world = new WriterWorld(
-            [() => new ReplicaController(), () => new TallyController()], proposer: mailbox => log = new(new LocalProposer(mailbox)));
+        var world = new WriterWorld([() => new ReplicaController(), () => new TallyController()], proposer: mailbox =>
+            log = new(new LocalProposer(mailbox))
+        );
         var healthy = new Run(world, log!, null);
         world.Settle();
         Dictionary<string, int> written = faulty.MarksInLog();
@@ -272,9 +273,8 @@ public sealed class FaultyHistoryTests
     {
         public Task Answer { get; set; } = null!;
 
-        public (ulong Index, Service? Service) Result => Answer is Task<ulong> appended
-            ? (appended.Result, null)
-            : ((Task<(ulong, Service?)>)Answer).Result;
+        public (ulong Index, Service? Service) Result =>
+            Answer is Task<ulong> appended ? (appended.Result, null) : ((Task<(ulong, Service?)>)Answer).Result;
 
         public int ToldAt { get; set; } = -1;
 
@@ -303,15 +303,15 @@ public sealed class FaultyHistoryTests
         {
             var sent = new Sent(mark, kind, name, replicas, (int)World.Writer.Committed.Index);
             Sent.Add(sent);
-            sent.Answer = kind == Kind.Append ? World.Writer.AppendAsync("test", mark) : World.Writer.SubmitAsync<(ulong, Service?)>("test", tx =>
-            {
-                Decide(tx, sent);
-                return r => (r.Index, r.GetByName<Service>(name));
-            });
+            sent.Answer =
+                kind == Kind.Append ? World.Writer.AppendAsync("test", mark) : World.Writer.SubmitAsync<(ulong, Service?)>("test", tx =>
+                    {
+                        Decide(tx, sent);
+                        return r => (r.Index, r.GetByName<Service>(name));
+                    });
             World.Client.RunAsync(async () =>
             {
-                await sent.Answer.ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+                await sent.Answer.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
                 sent.ToldAt = (int)World.Writer.Committed.Index;
             });
         }
@@ -342,7 +342,10 @@ public sealed class FaultyHistoryTests
             for (int i = sent.SentAt; id is not null && i < sent.ToldAt; i++)
             {
                 // This can also be a time within an entry, because commands ran between its actions.
-                if (Log.Requests[i] is { } entry && entry.Action.Any(a => a.Action == StoreActionKind.StoreActionRemove && a.Service?.Id == id))
+                if (
+                    Log.Requests[i] is { } entry
+                    && entry.Action.Any(a => a.Action == StoreActionKind.StoreActionRemove && a.Service?.Id == id)
+                )
                 {
                     return true;
                 }
@@ -351,11 +354,18 @@ public sealed class FaultyHistoryTests
             return id is null;
         }
 
-        public string Summary() => string.Join('\n', World.Writer.Committed.All<Service>().Select(s =>
-            $"{s.Spec.Annotations.Name} {s.Mark()}: "
-            + string.Join(' ', World.Writer.Committed.TasksByService(s.Id).Select(t => $"{t.Slot}={t.Status.State}"))
-            + $" {World.Writer.Committed.Get<Config>(TallyController.IdOf(s.Id))?.Spec.Annotations.Labels["running"]} run").Order())
-            + $"\n{World.Writer.Committed.Count<ClusterTask>()} tasks, {World.Writer.Committed.Count<Config>()} configs";
+        public string Summary() =>
+            string.Join(
+                '\n',
+                World
+                    .Writer.Committed.All<Service>()
+                    .Select(s =>
+                        $"{s.Spec.Annotations.Name} {s.Mark()}: "
+                        + string.Join(' ', World.Writer.Committed.TasksByService(s.Id).Select(t => $"{t.Slot}={t.Status.State}"))
+                        + $" {World.Writer.Committed.Get<Config>(TallyController.IdOf(s.Id))?.Spec.Annotations.Labels["running"]} run"
+                    )
+                    .Order()
+            ) + $"\n{World.Writer.Committed.Count<ClusterTask>()} tasks, {World.Writer.Committed.Count<Config>()} configs";
 
         private static FeedReader Follow(StoreWriter writer)
         {

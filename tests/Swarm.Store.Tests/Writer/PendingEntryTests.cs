@@ -57,7 +57,11 @@ public sealed class PendingEntryTests
             IStoreObject old = Make.Named(kind, "id", new string('o', 200));
             IStoreObject current = Make.Named(kind, "id", new string('n', 20_000));
             StoreChange[] changes =
-                [new(ChangeAction.Create, null, current), new(ChangeAction.Update, old, current), new(ChangeAction.Remove, old, null)];
+            [
+                new(ChangeAction.Create, null, current),
+                new(ChangeAction.Update, old, current),
+                new(ChangeAction.Remove, old, null),
+            ];
             foreach (StoreChange change in changes)
             {
                 int size = new InternalRaftRequest { Action = { EntryActions.ToAction(change) } }.CalculateSize();

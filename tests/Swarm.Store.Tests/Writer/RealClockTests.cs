@@ -16,19 +16,28 @@ public sealed class RealClockTests
         Mailbox mailbox = mailboxes.Create("writer");
         using var log = new LocalProposer(mailbox);
         await using var writer = new StoreWriter(
-            new() { VerifyEntries = true, DetectMutation = true }, log, [() => new ReplicaController()], mailbox, seed: 1);
+            new() { VerifyEntries = true, DetectMutation = true },
+            log,
+            [() => new ReplicaController()],
+            mailbox,
+            seed: 1
+        );
         var leading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         writer.LeadershipChanged += (_, e) => leading.TrySetResult();
         using FeedReader feed = writer.Feed.Subscribe(1_000_000);
         writer.Start();
         await leading.Task;
 
-        Service[] made = await Task.WhenAll(Enumerable.Range(0, 200).Select(i => writer.SubmitAsync<Service>("create", tx =>
-        {
-            string id = tx.Ids.NewId();
-            tx.Create(Make.Service(id, $"service-{i}", replicas: 3));
-            return r => r.Get<Service>(id)!;
-        })));
+        Service[] made = await Task.WhenAll(
+            Enumerable
+                .Range(0, 200)
+                .Select(i => writer.SubmitAsync<Service>("create", tx =>
+                    {
+                        string id = tx.Ids.NewId();
+                        tx.Create(Make.Service(id, $"service-{i}", replicas: 3));
+                        return r => r.Get<Service>(id)!;
+                    }))
+        );
         var tasks = new HashSet<string>();
         var services = new HashSet<string>();
         ulong last = 0;

@@ -195,7 +195,8 @@ public sealed class ReplyTests
                 tx.Create(Make.Service("a", "one"));
                 return _ => true;
             },
-            cancel.Token);
+            cancel.Token
+        );
         cancel.Cancel();
         _world.Settle();
 

@@ -14,50 +14,58 @@ namespace Swarm.Store.Tests.Writer;
 /// </summary>
 public sealed class TransactionFuzzTests
 {
-    private static readonly Gen<(int Action, int Kind, int Id, int Name)> Write =
-        Gen.Select(Gen.Int[0, 4], Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 2]);
+    private static readonly Gen<(int Action, int Kind, int Id, int Name)> Write = Gen.Select(
+        Gen.Int[0, 4],
+        Gen.Int[0, 2],
+        Gen.Int[0, 2],
+        Gen.Int[0, 2]
+    );
 
     [Fact]
     public void AnyTransactions_FollowersGetTheLeadersState()
     {
         int done = 0;
-        Write.Array[1, 12].Array[1, 20].Sample(
-            transactions =>
-            {
-                WriterWorld world = new WriterWorld().Lead();
-                int rejected = 0;
-                foreach ((int Action, int Kind, int Id, int Name)[] writes in transactions)
+        Write
+            .Array[1, 12]
+            .Array[1, 20]
+            .Sample(
+                transactions =>
                 {
-                    if (writes.Length % 3 == 0)
+                    WriterWorld world = new WriterWorld().Lead();
+                    int rejected = 0;
+                    foreach ((int Action, int Kind, int Id, int Name)[] writes in transactions)
                     {
-                        // If a transaction throws at its end, it is rolled back completely. Other transactions have already written to the
-                        // same entry.
-                        rejected++;
-                        world.Write(tx =>
+                        if (writes.Length % 3 == 0)
                         {
-                            DoAll(tx, writes, ref done);
-                            throw new SwarmException(SwarmErrorCode.InvalidArgument, "rejected by the test");
-                        });
+                            // If a transaction throws at its end, it is rolled back completely. Other transactions have already written to the
+                            // same entry.
+                            rejected++;
+                            world.Write(tx =>
+                            {
+                                DoAll(tx, writes, ref done);
+                                throw new SwarmException(SwarmErrorCode.InvalidArgument, "rejected by the test");
+                            });
+                        }
+
+                        world.Write(tx => DoAll(tx, writes, ref done));
+                        if (writes.Length % 2 == 0)
+                        {
+                            world.Settle();
+                        }
                     }
 
-                    world.Write(tx => DoAll(tx, writes, ref done));
-                    if (writes.Length % 2 == 0)
+                    world.Settle();
+
+                    while (world.Manual.Committed < (ulong)world.Manual.Proposed.Count)
                     {
-                        world.Settle();
+                        world.CommitNext();
                     }
-                }
 
-                world.Settle();
-
-                while (world.Manual.Committed < (ulong)world.Manual.Proposed.Count)
-                {
-                    world.CommitNext();
-                }
-
-                Assert.Equal(0, world.Writer.Counters.Errors);
-                Assert.Equal(rejected, world.Writer.Counters.CommandsRejected);
-            },
-            iter: 400);
+                    Assert.Equal(0, world.Writer.Counters.Errors);
+                    Assert.Equal(rejected, world.Writer.Counters.CommandsRejected);
+                },
+                iter: 400
+            );
         Assert.True(done > 1000);
     }
 
@@ -93,7 +101,13 @@ public sealed class TransactionFuzzTests
                 tx.Remove<Service>(id);
                 break;
             case (1, 0 or 1):
-                tx.Create(new Extension { Id = id, Annotations = new() { Name = name } });
+                tx.Create(
+                    new Extension
+                    {
+                        Id = id,
+                        Annotations = new() { Name = name },
+                    }
+                );
                 break;
             case (1, 2 or 3):
                 tx.Update((tx.Get<Extension>(id) ?? new() { Id = id }).WithAnnotations(new Annotations { Name = name }));
@@ -102,7 +116,14 @@ public sealed class TransactionFuzzTests
                 tx.Remove<Extension>(id);
                 break;
             case (2, 0 or 1):
-                tx.Create(new Resource { Id = id, Kind = name, Annotations = new() { Name = id } });
+                tx.Create(
+                    new Resource
+                    {
+                        Id = id,
+                        Kind = name,
+                        Annotations = new() { Name = id },
+                    }
+                );
                 break;
             case (2, 2 or 3):
                 tx.Update((tx.Get<Resource>(id) ?? new() { Id = id }).WithKind(name));

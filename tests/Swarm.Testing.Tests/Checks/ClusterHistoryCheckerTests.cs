@@ -53,33 +53,35 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     }
 
     [Fact]
-    public void Check_StateGoesBack_IsReported() => Reports("went back from Running to Starting", () =>
-        Change("old-1", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Starting })));
+    public void Check_StateGoesBack_IsReported() =>
+        Reports("went back from Running to Starting", () =>
+            Change("old-1", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Starting }))
+        );
 
     [Fact]
     public void Check_DesiredStateGoesBack_IsReported() => Reports("desired state went back", () =>
-    {
-        Change("old-1", t => t.WithDesiredState(TaskState.Shutdown));
-        Change("old-1", t => t.WithDesiredState(TaskState.Running));
-    });
+        {
+            Change("old-1", t => t.WithDesiredState(TaskState.Shutdown));
+            Change("old-1", t => t.WithDesiredState(TaskState.Running));
+        });
 
     [Fact]
-    public void Check_TaskMovesToAnotherNode_IsReported() => Reports("moved from node node-1 to node-2", () =>
-        Change("old-1", t => t.WithNodeId("node-2")));
+    public void Check_TaskMovesToAnotherNode_IsReported() =>
+        Reports("moved from node node-1 to node-2", () => Change("old-1", t => t.WithNodeId("node-2")));
 
     [Fact]
     public void Check_TaskRunsOnNoNode_IsReported() => Reports("is Assigned but has no node", () =>
-    {
-        Make(Task("task", TaskState.New, slot: 2));
-        Change("task", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Assigned }));
-    });
+        {
+            Make(Task("task", TaskState.New, slot: 2));
+            Change("task", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Assigned }));
+        });
 
     [Fact]
     public void Check_TwoTasksInOneSlot_IsReported() => Reports("slot 3 of service service has 2 tasks that should run", () =>
-    {
-        Make(Task("task-1", TaskState.New, slot: 3));
-        Make(Task("task-2", TaskState.New, slot: 3));
-    });
+        {
+            Make(Task("task-1", TaskState.New, slot: 3));
+            Make(Task("task-2", TaskState.New, slot: 3));
+        });
 
     [Fact]
     public void Check_TaskMovesToAnotherNode_TwoTasksInOneSlotAreRight()
@@ -95,7 +97,9 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     [Fact]
     public void Check_StartFirst_TwoTasksInOneSlotAreRight_ThreeAreReported()
     {
-        ServiceSpec spec = TestWorkload.Service("web", 3, static s => s.Update = new UpdateConfig { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
+        ServiceSpec spec = TestWorkload.Service("web", 3, static s =>
+            s.Update = new UpdateConfig { Order = UpdateConfig.Types.UpdateOrder.StartFirst }
+        );
         Submit(tx => tx.Create(new Service { Id = "service", Spec = spec }));
         Make(Task("task-1", TaskState.New, slot: 3));
         Make(Task("task-2", TaskState.New, slot: 3));
@@ -110,7 +114,15 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     public void Check_NodeWithTooManyReservations_IsReported(long cpus, string? error)
     {
         var resources = new Resources { NanoCpus = 3_000_000_000 };
-        Submit(tx => tx.Create(new Node { Id = "node-1", Description = new NodeDescription { Resources = resources } }));
+        Submit(tx =>
+            tx.Create(
+                new Node
+                {
+                    Id = "node-1",
+                    Description = new NodeDescription { Resources = resources },
+                }
+            )
+        );
         ClusterTask first = Task("task-1", TaskState.Running, slot: 3);
         first.Spec.Resources = new ResourceRequirements { Reservations = new Resources { NanoCpus = cpus * 1_000_000_000 } };
         ClusterTask second = Task("task-2", TaskState.Running, slot: 4);
@@ -131,10 +143,10 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
 
     [Fact]
     public void Check_TwoGlobalTasksOnOneNode_IsReported() => Reports("node node-1 has 2 tasks of the global service service", () =>
-    {
-        Make(Task("task-1", TaskState.Running, slot: 0));
-        Make(Task("task-2", TaskState.Running, slot: 0));
-    });
+        {
+            Make(Task("task-1", TaskState.Running, slot: 0));
+            Make(Task("task-2", TaskState.Running, slot: 0));
+        });
 
     [Fact]
     public void CheckReply_AsCommitted_IsRight_OtherContentIsReported()
@@ -147,21 +159,24 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
 
         Assert.Contains(
             "a different content",
-            Said(() => _checker.CheckResponse(committed.WithSpec(TestWorkload.Service("web", 4)))), StringComparison.Ordinal);
+            Said(() => _checker.CheckResponse(committed.WithSpec(TestWorkload.Service("web", 4)))),
+            StringComparison.Ordinal
+        );
         Meta later = committed.Meta.WithVersion(new ObjectVersion { Index = committed.Meta.Version.Index + 1 });
         Assert.Contains("never committed", Said(() => _checker.CheckResponse(committed.WithMeta(later))), StringComparison.Ordinal);
     }
 
-    private static ClusterTask Task(string id, TaskState state, ulong slot = 1) => new()
-    {
-        Id = id,
-        ServiceId = "service",
-        Slot = slot,
-        NodeId = state < TaskState.Assigned ? "" : "node-1",
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = state },
-        Spec = new TaskSpec(),
-    };
+    private static ClusterTask Task(string id, TaskState state, ulong slot = 1) =>
+        new()
+        {
+            Id = id,
+            ServiceId = "service",
+            Slot = slot,
+            NodeId = state < TaskState.Assigned ? "" : "node-1",
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus { State = state },
+            Spec = new TaskSpec(),
+        };
 
     private static string Said(Action action) => Assert.Throws<InvalidOperationException>(action).Message;
 
@@ -175,8 +190,6 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
 
     private void Change(string id, Func<ClusterTask, ClusterTask> change) => Submit(tx => tx.Update(change(tx.Get<ClusterTask>(id)!)));
 
-    private void Submit(Action<IStoreTransaction> change) => _loop.Run(
-        _mailbox,
-        () => _writer.SubmitAsync("test", change),
-        TimeSpan.FromSeconds(10));
+    private void Submit(Action<IStoreTransaction> change) =>
+        _loop.Run(_mailbox, () => _writer.SubmitAsync("test", change), TimeSpan.FromSeconds(10));
 }

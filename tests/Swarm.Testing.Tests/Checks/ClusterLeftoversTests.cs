@@ -20,8 +20,8 @@ public sealed class ClusterLeftoversTests
     };
 
     [Fact]
-    public void Find_TasksWithinTheLimit_NothingIsFound() => Assert.Null(Find(
-        Service("web"), Task("1", TaskState.Shutdown, TaskState.Failed), Task("2", TaskState.Running, TaskState.Running)));
+    public void Find_TasksWithinTheLimit_NothingIsFound() =>
+        Assert.Null(Find(Service("web"), Task("1", TaskState.Shutdown, TaskState.Failed), Task("2", TaskState.Running, TaskState.Running)));
 
     [Fact]
     public void Find_MoreTasksThanTheLimit_SlotIsReported()
@@ -30,18 +30,23 @@ public sealed class ClusterLeftoversTests
             Service("web"),
             Task("1", TaskState.Shutdown, TaskState.Failed),
             Task("2", TaskState.Shutdown, TaskState.Failed),
-            Task("3", TaskState.Running, TaskState.Running));
+            Task("3", TaskState.Running, TaskState.Running)
+        );
 
         Assert.Contains("has 3 tasks, but keeps only 2", found, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Find_RestartAttemptsNeedMoreHistory_NothingIsFound() => Assert.Null(Find(
-        Service("web", attempts: 3),
-        Task("1", TaskState.Shutdown, TaskState.Failed),
-        Task("2", TaskState.Shutdown, TaskState.Failed),
-        Task("3", TaskState.Shutdown, TaskState.Failed),
-        Task("4", TaskState.Running, TaskState.Running)));
+    public void Find_RestartAttemptsNeedMoreHistory_NothingIsFound() =>
+        Assert.Null(
+            Find(
+                Service("web", attempts: 3),
+                Task("1", TaskState.Shutdown, TaskState.Failed),
+                Task("2", TaskState.Shutdown, TaskState.Failed),
+                Task("3", TaskState.Shutdown, TaskState.Failed),
+                Task("4", TaskState.Running, TaskState.Running)
+            )
+        );
 
     [Fact]
     public void Find_RemovedServiceWithATaskThatIsStopping_NothingIsFound() =>
@@ -51,8 +56,12 @@ public sealed class ClusterLeftoversTests
     [InlineData(TaskState.Remove, TaskState.Shutdown)]
     [InlineData(TaskState.Remove, TaskState.Pending)]
     [InlineData(TaskState.Running, TaskState.Running)]
-    public void Find_RemovedServiceWithATask_TaskIsReported(TaskState desired, TaskState observed) => Assert.Contains(
-        "service service was removed, but its task 1 is still", Find(Task("1", desired, observed)), StringComparison.Ordinal);
+    public void Find_RemovedServiceWithATask_TaskIsReported(TaskState desired, TaskState observed) =>
+        Assert.Contains(
+            "service service was removed, but its task 1 is still",
+            Find(Task("1", desired, observed)),
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData(3UL, false)]
@@ -60,42 +69,55 @@ public sealed class ClusterLeftoversTests
     public void Find_TaskOfAnOldRun_IsReportedBeyondTheLimit(ulong run, bool isReported)
     {
         ServiceSpec spec = TestWorkload.Service("report", null, static s => s.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 });
-        var job = new Service { Id = "service", Spec = spec, JobStatus = JobRuns.CreateWaiting(run) };
+        var job = new Service
+        {
+            Id = "service",
+            Spec = spec,
+            JobStatus = JobRuns.CreateWaiting(run),
+        };
         ClusterTask task = Task("1", TaskState.Complete, TaskState.Complete);
         task.JobIteration = new ObjectVersion { Index = 2 };
 
-        Assert.Equal(isReported, Find(job, task)?.Contains("has a task of run 2, but keeps only 2 runs", StringComparison.Ordinal) ?? false);
+        Assert.Equal(
+            isReported,
+            Find(job, task)?.Contains("has a task of run 2, but keeps only 2 runs", StringComparison.Ordinal) ?? false
+        );
     }
 
     [Fact]
-    public void Find_SpecOfARemovedService_IsReported() => Assert.Contains(
-        "service gone was removed, but 1 of its earlier specs are left",
-        Find(
-            new Extension { Id = "extension", Annotations = new Annotations { Name = ServiceRevisions.Kind } },
-            new Resource
-            {
-                Id = "resource",
-                Kind = ServiceRevisions.Kind,
-                Annotations = new Annotations { Name = ServiceRevisions.GetNamePrefix("gone") + "1" },
-            }),
-        StringComparison.Ordinal);
+    public void Find_SpecOfARemovedService_IsReported() =>
+        Assert.Contains(
+            "service gone was removed, but 1 of its earlier specs are left",
+            Find(
+                new Extension
+                {
+                    Id = "extension",
+                    Annotations = new Annotations { Name = ServiceRevisions.Kind },
+                },
+                new Resource
+                {
+                    Id = "resource",
+                    Kind = ServiceRevisions.Kind,
+                    Annotations = new Annotations { Name = ServiceRevisions.GetNamePrefix("gone") + "1" },
+                }
+            ),
+            StringComparison.Ordinal
+        );
 
     private static string? Find(params IStoreObject[] objects) => ClusterLeftovers.Find(StoreView.FromObjects(1, [Cluster, .. objects]));
 
-    private static Service Service(string name, ulong attempts = 0) => new()
-    {
-        Id = "service",
-        Spec = TestWorkload.Service(name, 1, s => s.Task.Restart = new RestartPolicy { MaxAttempts = attempts }),
-    };
+    private static Service Service(string name, ulong attempts = 0) =>
+        new() { Id = "service", Spec = TestWorkload.Service(name, 1, s => s.Task.Restart = new RestartPolicy { MaxAttempts = attempts }) };
 
-    private static ClusterTask Task(string id, TaskState desired, TaskState observed) => new()
-    {
-        Id = id,
-        ServiceId = "service",
-        Slot = 1,
-        NodeId = observed < TaskState.Assigned ? "" : "node",
-        DesiredState = desired,
-        Status = new ClusterTaskStatus { State = observed },
-        Spec = new TaskSpec(),
-    };
+    private static ClusterTask Task(string id, TaskState desired, TaskState observed) =>
+        new()
+        {
+            Id = id,
+            ServiceId = "service",
+            Slot = 1,
+            NodeId = observed < TaskState.Assigned ? "" : "node",
+            DesiredState = desired,
+            Status = new ClusterTaskStatus { State = observed },
+            Spec = new TaskSpec(),
+        };
 }

@@ -13,8 +13,12 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
     private readonly ConcurrentDictionary<string, Counted> _works = new();
 
     // Work inside the host process cannot be killed, and ends with the process.
-    public ConformanceFeatures Features => ConformanceFeatures.Exits | ConformanceFeatures.Logs | ConformanceFeatures.Ports
-        | ConformanceFeatures.Resources | ConformanceFeatures.Secrets;
+    public ConformanceFeatures Features =>
+        ConformanceFeatures.Exits
+        | ConformanceFeatures.Logs
+        | ConformanceFeatures.Ports
+        | ConformanceFeatures.Resources
+        | ConformanceFeatures.Secrets;
 
     public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken)
     {
@@ -67,12 +71,14 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
                 context.ReportPort(port);
             }
 
-            await (work.Work.ExitCode switch
-            {
-                null => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop),
-                0 => Task.CompletedTask,
-                { } code => throw new TaskExitException(code),
-            });
+            await (
+                work.Work.ExitCode switch
+                {
+                    null => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop),
+                    0 => Task.CompletedTask,
+                    { } code => throw new TaskExitException(code),
+                }
+            );
         }
         finally
         {

@@ -40,10 +40,13 @@ public sealed class KitTests
     }
 
     [Fact]
-    public void Cases_WithoutExitCodes_TestOnlySuccessAndError() => Assert.Equal(
-        ["Exit_0_IsReported", "Exit_1_IsReported", "Exit_WhileWaiting_EndsTheWait"],
-        new ExecutorConformance(new ModelTarget(Fault.None, ConformanceFeatures.Ends)).Cases
-            .Select(static one => one.Name).Where(static name => name.StartsWith("Exit_", StringComparison.Ordinal)));
+    public void Cases_WithoutExitCodes_TestOnlySuccessAndError() =>
+        Assert.Equal(
+            ["Exit_0_IsReported", "Exit_1_IsReported", "Exit_WhileWaiting_EndsTheWait"],
+            new ExecutorConformance(new ModelTarget(Fault.None, ConformanceFeatures.Ends))
+                .Cases.Select(static one => one.Name)
+                .Where(static name => name.StartsWith("Exit_", StringComparison.Ordinal))
+        );
 
     [Fact]
     public void Cases_OfFewFeatures_ExcludeOtherCases()

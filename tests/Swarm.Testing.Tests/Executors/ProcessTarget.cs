@@ -15,8 +15,8 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
     private const string Controllers = "/sys/fs/cgroup/cgroup.controllers";
 
     // The memory controller of a kernel belongs to cgroup v2 or v1. The executor supports limits only with v2.
-    private static readonly bool HasLimits = File.Exists(Controllers) && File.ReadAllText(Controllers).Contains(
-        "memory", StringComparison.Ordinal);
+    private static readonly bool HasLimits =
+        File.Exists(Controllers) && File.ReadAllText(Controllers).Contains("memory", StringComparison.Ordinal);
 
     private readonly TemporaryPlace _place = new();
 
@@ -24,12 +24,19 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
 
     public TimeSpan Timeout => TestLimits.Hang;
 
-    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ProcessExecutor(
-        new ProcessExecutorOptions
-        {
-            StateDirectory = _place.Make("state"), PollInterval = TimeSpan.FromMilliseconds(10), CgroupDirectory = HasLimits ? null : "",
-            KillTimeout = TestLimits.Hang, DefaultUser = Environment.UserName,
-        }));
+    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) =>
+        new(
+            new ProcessExecutor(
+                new ProcessExecutorOptions
+                {
+                    StateDirectory = _place.Make("state"),
+                    PollInterval = TimeSpan.FromMilliseconds(10),
+                    CgroupDirectory = HasLimits ? null : "",
+                    KillTimeout = TestLimits.Hang,
+                    DefaultUser = Environment.UserName,
+                }
+            )
+        );
 
     public ValueTask DetachAsync(IExecutor executor, CancellationToken cancellationToken) => ((ProcessExecutor)executor).DisposeAsync();
 
@@ -99,13 +106,15 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
 
         script.Append(work.Port is { } port ? $"echo web tcp {port} {port} > $SWARM_PORTS_FILE\n" : "");
         script.Append(CultureInfo.InvariantCulture, $"echo $$ >> {Seen(taskId)}\n");
-        script.Append(work switch
-        {
-            { ExceedsMemoryLimit: true } => "exec dd if=/dev/zero of=/dev/null bs=256M count=1",
-            { ExitCode: { } code } => $"exit {code}",
-            { IgnoresStop: true } => "while :; do sleep 1; done",
-            _ => "exec sleep 100000",
-        });
+        script.Append(
+            work switch
+            {
+                { ExceedsMemoryLimit: true } => "exec dd if=/dev/zero of=/dev/null bs=256M count=1",
+                { ExitCode: { } code } => $"exit {code}",
+                { IgnoresStop: true } => "while :; do sleep 1; done",
+                _ => "exec sleep 100000",
+            }
+        );
         return script.ToString();
     }
 

@@ -52,7 +52,10 @@ internal static class ClusterSteps
     private static bool ChangeRoot(HistoryCluster history)
     {
         // The join tokens change with the root. A node that joins at the same time would need a new one.
-        if (GetCluster(history).RootCa.RootRotation is not null || history.Cluster.Nodes.Any(static n => n.Node is not { NodeId.Length: > 0 }))
+        if (
+            GetCluster(history).RootCa.RootRotation is not null
+            || history.Cluster.Nodes.Any(static n => n.Node is not { NodeId.Length: > 0 })
+        )
         {
             return false;
         }
@@ -61,8 +64,8 @@ internal static class ClusterSteps
         return true;
     }
 
-    private static void Update(HistoryCluster history, Action<ClusterSpec> change) => history.TryCall(
-        () => history.Client.Clusters.UpdateAsync(GetCluster(history).Id, change), SwarmErrorCode.OutOfSequence);
+    private static void Update(HistoryCluster history, Action<ClusterSpec> change) =>
+        history.TryCall(() => history.Client.Clusters.UpdateAsync(GetCluster(history).Id, change), SwarmErrorCode.OutOfSequence);
 
     private static bool Rebalance(HistoryCluster history)
     {
@@ -75,7 +78,9 @@ internal static class ClusterSteps
 
         // Earlier moves can still be in progress.
         history.TryCall(
-            () => history.Client.Rebalancing.StartAsync(plan, maxParallel: 1 + history.Random.Next(3)), SwarmErrorCode.FailedPrecondition);
+            () => history.Client.Rebalancing.StartAsync(plan, maxParallel: 1 + history.Random.Next(3)),
+            SwarmErrorCode.FailedPrecondition
+        );
         return true;
     }
 }

@@ -31,8 +31,12 @@ internal static class DataSteps
         }
 
         HashSet<string> latest = [.. GetLatest(history).Select(static s => s.Id)];
-        return () => history.Services(ServiceSteps.IsPermanent).Where(s => UsesOldVersion(history, s, latest))
-            .Select(static s => $"service {s.Spec.Annotations.Name} does not use the latest version of its secrets").FirstOrDefault();
+        return () =>
+            history
+                .Services(ServiceSteps.IsPermanent)
+                .Where(s => UsesOldVersion(history, s, latest))
+                .Select(static s => $"service {s.Spec.Annotations.Name} does not use the latest version of its secrets")
+                .FirstOrDefault();
     }
 
     private static bool UsesOldVersion(HistoryCluster history, Service service, HashSet<string> latest)
@@ -47,10 +51,12 @@ internal static class DataSteps
     // All versions have the name of the first version, which can be removed.
     private static string NameOf(Secret secret) => DataVersion.Of(secret.Spec.Annotations).Name;
 
-    private static IEnumerable<Secret> GetLatest(HistoryCluster history) => history.State.All<Secret>()
-        .GroupBy(NameOf, StringComparer.Ordinal)
-        .OrderBy(static versions => versions.Key, StringComparer.Ordinal)
-        .Select(static versions => versions.MaxBy(static s => DataVersion.Of(s.Spec.Annotations).Number)!);
+    private static IEnumerable<Secret> GetLatest(HistoryCluster history) =>
+        history
+            .State.All<Secret>()
+            .GroupBy(NameOf, StringComparer.Ordinal)
+            .OrderBy(static versions => versions.Key, StringComparer.Ordinal)
+            .Select(static versions => versions.MaxBy(static s => DataVersion.Of(s.Spec.Annotations).Number)!);
 
     private static bool Create(HistoryCluster history)
     {
@@ -59,7 +65,11 @@ internal static class DataSteps
             return false;
         }
 
-        var spec = new SecretSpec { Annotations = new Annotations { Name = history.NewName("secret") }, Data = ByteString.CopyFromUtf8("1") };
+        var spec = new SecretSpec
+        {
+            Annotations = new Annotations { Name = history.NewName("secret") },
+            Data = ByteString.CopyFromUtf8("1"),
+        };
         history.TryCall(() => history.Client.Secrets.CreateAsync(spec), SwarmErrorCode.AlreadyExists);
         return true;
     }
@@ -89,7 +99,8 @@ internal static class DataSteps
         history.TryCall(
             () => history.Client.Secrets.RemoveOldVersionsAsync(NameOf(secret), keep: 3),
             SwarmErrorCode.NotFound,
-            SwarmErrorCode.InvalidArgument);
+            SwarmErrorCode.InvalidArgument
+        );
         return true;
     }
 
@@ -101,21 +112,19 @@ internal static class DataSteps
         }
 
         string name = NameOf(secret);
-        if (history.Pick(history.Services(ServiceSteps.IsPermanent).Where(s => GetUsed(history, s).All(u => NameOf(u) != name))) is not { } service)
+        if (
+            history.Pick(history.Services(ServiceSteps.IsPermanent).Where(s => GetUsed(history, s).All(u => NameOf(u) != name)))
+            is not { } service
+        )
         {
             return false;
         }
 
-        history.TryCall(
-            () => history.Client.Services.UpdateAsync(
-                service.Id,
-                spec =>
+        history.TryCall(() => history.Client.Services.UpdateAsync(service.Id, spec =>
                 {
                     spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, name)] = LatestVersions.Value;
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = secret.Id, ResourceType = ResourceType.Secret });
-                }),
-            SwarmErrorCode.OutOfSequence,
-            SwarmErrorCode.InvalidArgument);
+                }), SwarmErrorCode.OutOfSequence, SwarmErrorCode.InvalidArgument);
         return true;
     }
 
@@ -135,7 +144,8 @@ internal static class DataSteps
             () => history.Client.Services.RollBackAsync(service.Id, number),
             SwarmErrorCode.FailedPrecondition,
             SwarmErrorCode.InvalidArgument,
-            SwarmErrorCode.OutOfSequence);
+            SwarmErrorCode.OutOfSequence
+        );
         return true;
     }
 }

@@ -14,12 +14,7 @@ internal static class FaultSteps
 
     /// <summary>Gets the faults of nodes and links.</summary>
     public static IReadOnlyList<Operation> OfNodes { get; } =
-    [
-        new("a node crashes", 3, Crash),
-        new("a node starts again", 4, Restart),
-        new("a link fails", 2, Cut),
-        new("all links work", 4, Heal),
-    ];
+    [new("a node crashes", 3, Crash), new("a node starts again", 4, Restart), new("a link fails", 2, Cut), new("all links work", 4, Heal)];
 
     /// <summary>Ends all faults. All nodes run again.</summary>
     public static void End(HistoryCluster history)

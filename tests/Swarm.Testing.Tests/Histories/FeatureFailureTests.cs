@@ -18,98 +18,119 @@ public sealed class FeatureFailureTests
     private const string Name = "work";
 
     [Fact]
-    public void Job_EachPartIsDoneOnce() => new LeaderFailures
-    {
-        Request = static client => client.Services.CreateAsync(TestWorkload.Service(
-            Name, null, static s => s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 2, TotalCompletions = 5 })),
-        Repeated = [SwarmErrorCode.AlreadyExists],
-        EachSecond = CompleteAll,
-        FindProblem = static history =>
+    public void Job_EachPartIsDoneOnce() =>
+        new LeaderFailures
         {
-            int completed = history.State.All<ClusterTask>().Count(static t => t.ObservedState() == TaskState.Complete);
-            return completed != 5 ? $"{completed} of 5 parts are complete"
-                : history.Cluster.Workload.Started != 5 ? $"{history.Cluster.Workload.Started} tasks were started for 5 parts"
-                : null;
-        },
-    }.Run();
-
-    [Fact]
-    public void Schedule_StartsOneRunEachMinute() => new LeaderFailures
-    {
-        Request = static client => client.Services.CreateAsync(TestWorkload.Service(Name, null, static s =>
-        {
-            s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
-            JobSchedule.Write(s.Annotations, "* * * * *");
-        })),
-        Repeated = [SwarmErrorCode.AlreadyExists],
-        EachSecond = CompleteAll,
-        FindProblem = static history =>
-        {
-            DateTimeOffset[] runs = [.. history.State.All<ClusterTask>()
-                .OrderBy(static t => t.GetRun()).Select(static t => t.Meta.CreatedAt.ToDateTimeOffset())];
-            return runs.Length < 3 ? $"only {runs.Length} runs have started"
-                : runs.Zip(runs.Skip(1)).All(static pair => MinuteOf(pair.Second) - MinuteOf(pair.First) == 1) ? null
-                : $"the runs started at {string.Join(", ", runs.Select(static r => $"{r:HH:mm:ss}"))}";
-        },
-    }.Run();
-
-    [Fact]
-    public void NewVersionOfASecret_ServiceIsUpdatedOnce() => new LeaderFailures
-    {
-        Before = static history =>
-        {
-            history.TryCall(() => history.Client.Secrets.CreateAsync(
-                new SecretSpec { Annotations = new Annotations { Name = TestWorkload.SecretName }, Data = ByteString.CopyFromUtf8("1") }));
-            string id = history.State.All<Secret>().Single().Id;
-            Create(history, 3, spec =>
+            Request = static client =>
+                client.Services.CreateAsync(
+                    TestWorkload.Service(Name, null, static s =>
+                        s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 2, TotalCompletions = 5 }
+                    )
+                ),
+            Repeated = [SwarmErrorCode.AlreadyExists],
+            EachSecond = CompleteAll,
+            FindProblem = static history =>
             {
-                spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, TestWorkload.SecretName)] = LatestVersions.Value;
-                spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = id, ResourceType = ResourceType.Secret });
-            });
-        },
-
-        // A repeated request must not create a third version.
-        Request = static client => client.Secrets.CreateAsync(Version(2)),
-        Repeated = [SwarmErrorCode.AlreadyExists],
-        FindProblem = static history =>
-        {
-            string? next = history.State.GetByName<Secret>(Version(2).Annotations.Name)?.Id;
-            int updated = history.State.All<ClusterTask>().Count(t => t.ObservedState() == TaskState.Running
-                && t.Spec.ResourceReferences.Any(r => r.ResourceId == next));
-            return updated != 3 ? $"{updated} of 3 tasks have the new version"
-                : history.Cluster.Workload.Started != 6 ? $"{history.Cluster.Workload.Started} tasks were started instead of 6"
-                : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
-        },
-    }.Run();
+                int completed = history.State.All<ClusterTask>().Count(static t => t.ObservedState() == TaskState.Complete);
+                return completed != 5 ? $"{completed} of 5 parts are complete"
+                    : history.Cluster.Workload.Started != 5 ? $"{history.Cluster.Workload.Started} tasks were started for 5 parts"
+                    : null;
+            },
+        }.Run();
 
     [Fact]
-    public void Rebalance_NodesHaveTheSameNumberOfTasks() => new LeaderFailures
-    {
-        Before = static history =>
+    public void Schedule_StartsOneRunEachMinute() =>
+        new LeaderFailures
         {
-            // All tasks start on two of three nodes.
-            Node late = history.State.All<Node>().Single(static n => n.Description.Hostname == "node-3");
-            history.TryCall(() => history.Client.Nodes.UpdateAsync(late.Id, static spec => spec.Availability = Availability.Pause));
-            Create(history, 9);
-            history.TryCall(() => history.Client.Nodes.UpdateAsync(late.Id, static spec => spec.Availability = Availability.Active));
-        },
-        Request = static async client =>
-        {
-            RebalancePlan plan = await client.Rebalancing.GetPlanAsync();
-            if (plan.Moves.Count > 0)
+            Request = static client => client.Services.CreateAsync(TestWorkload.Service(Name, null, static s =>
+                    {
+                        s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 };
+                        JobSchedule.Write(s.Annotations, "* * * * *");
+                    })),
+            Repeated = [SwarmErrorCode.AlreadyExists],
+            EachSecond = CompleteAll,
+            FindProblem = static history =>
             {
-                await client.Rebalancing.StartAsync(plan);
-            }
-        },
-        Repeated = [SwarmErrorCode.FailedPrecondition],
-        FindProblem = static history =>
+                DateTimeOffset[] runs =
+                [
+                    .. history
+                        .State.All<ClusterTask>()
+                        .OrderBy(static t => t.GetRun())
+                        .Select(static t => t.Meta.CreatedAt.ToDateTimeOffset()),
+                ];
+                return runs.Length < 3 ? $"only {runs.Length} runs have started"
+                    : runs.Zip(runs.Skip(1)).All(static pair => MinuteOf(pair.Second) - MinuteOf(pair.First) == 1) ? null
+                    : $"the runs started at {string.Join(", ", runs.Select(static r => $"{r:HH:mm:ss}"))}";
+            },
+        }.Run();
+
+    [Fact]
+    public void NewVersionOfASecret_ServiceIsUpdatedOnce() =>
+        new LeaderFailures
         {
-            int[] tasks = [.. history.Cluster.Workload.Running.GroupBy(static t => t.Node).Select(static node => node.Count())];
-            return !tasks.SequenceEqual([3, 3, 3]) ? $"the nodes have {string.Join(", ", tasks)} tasks"
-                : history.Cluster.Workload.Started != 12 ? $"{history.Cluster.Workload.Started} tasks were started instead of 12"
-                : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
-        },
-    }.Run();
+            Before = static history =>
+            {
+                history.TryCall(() =>
+                    history.Client.Secrets.CreateAsync(
+                        new SecretSpec
+                        {
+                            Annotations = new Annotations { Name = TestWorkload.SecretName },
+                            Data = ByteString.CopyFromUtf8("1"),
+                        }
+                    )
+                );
+                string id = history.State.All<Secret>().Single().Id;
+                Create(history, 3, spec =>
+                {
+                    spec.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, TestWorkload.SecretName)] = LatestVersions.Value;
+                    spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = id, ResourceType = ResourceType.Secret });
+                });
+            },
+
+            // A repeated request must not create a third version.
+            Request = static client => client.Secrets.CreateAsync(Version(2)),
+            Repeated = [SwarmErrorCode.AlreadyExists],
+            FindProblem = static history =>
+            {
+                string? next = history.State.GetByName<Secret>(Version(2).Annotations.Name)?.Id;
+                int updated = history
+                    .State.All<ClusterTask>()
+                    .Count(t => t.ObservedState() == TaskState.Running && t.Spec.ResourceReferences.Any(r => r.ResourceId == next));
+                return updated != 3 ? $"{updated} of 3 tasks have the new version"
+                    : history.Cluster.Workload.Started != 6 ? $"{history.Cluster.Workload.Started} tasks were started instead of 6"
+                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+            },
+        }.Run();
+
+    [Fact]
+    public void Rebalance_NodesHaveTheSameNumberOfTasks() =>
+        new LeaderFailures
+        {
+            Before = static history =>
+            {
+                // All tasks start on two of three nodes.
+                Node late = history.State.All<Node>().Single(static n => n.Description.Hostname == "node-3");
+                history.TryCall(() => history.Client.Nodes.UpdateAsync(late.Id, static spec => spec.Availability = Availability.Pause));
+                Create(history, 9);
+                history.TryCall(() => history.Client.Nodes.UpdateAsync(late.Id, static spec => spec.Availability = Availability.Active));
+            },
+            Request = static async client =>
+            {
+                RebalancePlan plan = await client.Rebalancing.GetPlanAsync();
+                if (plan.Moves.Count > 0)
+                {
+                    await client.Rebalancing.StartAsync(plan);
+                }
+            },
+            Repeated = [SwarmErrorCode.FailedPrecondition],
+            FindProblem = static history =>
+            {
+                int[] tasks = [.. history.Cluster.Workload.Running.GroupBy(static t => t.Node).Select(static node => node.Count())];
+                return !tasks.SequenceEqual([3, 3, 3]) ? $"the nodes have {string.Join(", ", tasks)} tasks"
+                    : history.Cluster.Workload.Started != 12 ? $"{history.Cluster.Workload.Started} tasks were started instead of 12"
+                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+            },
+        }.Run();
 
     [Fact]
     public void Volume_MovesToTheNextNodeOfItsTask()
@@ -121,12 +142,15 @@ public sealed class FeatureFailureTests
             Before = history =>
             {
                 history.TryCall(() => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(data, SimulatedStorage.PluginName)));
-                Create(history, 1, static spec => spec.Task.ResourceReferences.Add(
-                    new ResourceReference { ResourceId = data, ResourceType = ResourceType.Volume }));
+                Create(history, 1, static spec =>
+                    spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = data, ResourceType = ResourceType.Volume })
+                );
                 first = Assert.Single(history.Cluster.Workload.Running).Node;
             },
-            Request = async client => await client.Nodes.UpdateAsync(
-                (await client.Nodes.ResolveAsync(first)).Id, static spec => spec.Availability = Availability.Drain),
+            Request = async client =>
+                await client.Nodes.UpdateAsync((await client.Nodes.ResolveAsync(first)).Id, static spec =>
+                    spec.Availability = Availability.Drain
+                ),
             FindProblem = history =>
             {
                 IReadOnlyList<string> nodes = history.Storage.NodesOf(data);
@@ -140,24 +164,25 @@ public sealed class FeatureFailureTests
     }
 
     [Fact]
-    public void RootCertificate_IsReplacedAndAllNodesStayReady() => new LeaderFailures
-    {
-        Before = static history => Create(history, 3),
-        Request = static async client =>
+    public void RootCertificate_IsReplacedAndAllNodesStayReady() =>
+        new LeaderFailures
         {
-            Cluster cluster = await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName);
-            await client.Clusters.UpdateAsync(cluster.Id, static spec => (spec.CaConfig ??= new CAConfig()).ForceRotate = 1);
-        },
-        Timeout = TimeSpan.FromMinutes(15),
-        FindProblem = static history =>
-        {
-            RootCA root = history.State.GetByName<Cluster>(SwarmDefaults.ClusterName)!.RootCa;
-            return root.LastForcedRotation != 1 || root.RootRotation is not null ? "the former root is still in use"
-                : history.State.All<Node>().Any(static n => n.Status.State != NodeStatus.Types.State.Ready) ? "a node is not READY"
-                : history.Cluster.Workload.Started != 3 ? "a task was started again"
-                : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
-        },
-    }.Run();
+            Before = static history => Create(history, 3),
+            Request = static async client =>
+            {
+                Cluster cluster = await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName);
+                await client.Clusters.UpdateAsync(cluster.Id, static spec => (spec.CaConfig ??= new CAConfig()).ForceRotate = 1);
+            },
+            Timeout = TimeSpan.FromMinutes(15),
+            FindProblem = static history =>
+            {
+                RootCA root = history.State.GetByName<Cluster>(SwarmDefaults.ClusterName)!.RootCa;
+                return root.LastForcedRotation != 1 || root.RootRotation is not null ? "the former root is still in use"
+                    : history.State.All<Node>().Any(static n => n.Status.State != NodeStatus.Types.State.Ready) ? "a node is not READY"
+                    : history.Cluster.Workload.Started != 3 ? "a task was started again"
+                    : ClusterInvariants.FindDifference(history.State, history.Cluster.Workload);
+            },
+        }.Run();
 
     private static long MinuteOf(DateTimeOffset time) => time.Ticks / TimeSpan.TicksPerMinute;
 

@@ -27,16 +27,18 @@ internal sealed class HistoryCluster : IDisposable
     public HistoryCluster(ulong seed, int workers = 3)
     {
         Seed = seed;
-        Cluster = new SimulatedCluster(new SimulatedClusterOptions
-        {
-            Seed = seed,
-            Workers = workers,
-            Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = MaxCommitDelay },
-            NanoCpus = 4 * Cpu,
-            MemoryBytes = 8L << 30,
-            Storage = Storage,
-            GenericResources = ["gpu=a,gpu=b", "license=3"],
-        });
+        Cluster = new SimulatedCluster(
+            new SimulatedClusterOptions
+            {
+                Seed = seed,
+                Workers = workers,
+                Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = MaxCommitDelay },
+                NanoCpus = 4 * Cpu,
+                MemoryBytes = 8L << 30,
+                Storage = Storage,
+                GenericResources = ["gpu=a,gpu=b", "license=3"],
+            }
+        );
         Random = Cluster.Loop.ForkRandom();
         _calls = new RepeatedCalls(Cluster, Count);
         Cluster.Start();
@@ -121,16 +123,17 @@ internal sealed class HistoryCluster : IDisposable
     {
         (ulong Index, long Workload, bool Result) last = (ulong.MaxValue, 0, false);
         return Cluster.Loop.RunUntil(
-            () =>
-            {
-                if (last.Index != State.Index || last.Workload != Cluster.Workload.Version)
+                () =>
                 {
-                    last = (State.Index, Cluster.Workload.Version, condition());
-                }
+                    if (last.Index != State.Index || last.Workload != Cluster.Workload.Version)
+                    {
+                        last = (State.Index, Cluster.Workload.Version, condition());
+                    }
 
-                return last.Result;
-            },
-            limit) || condition();
+                    return last.Result;
+                },
+                limit
+            ) || condition();
     }
 
     /// <summary>Checks the rules. <see cref="ClusterHistoryChecker"/> and <see cref="ClusterLeftovers"/> describe them.</summary>
@@ -155,21 +158,30 @@ internal sealed class HistoryCluster : IDisposable
     }
 
     /// <summary>Fails the test with the seed and the last steps, unless a condition is true.</summary>
-    public void Require(bool condition, string message) => Assert.True(
-        condition,
-        condition ? "" : $"seed {Seed}: {message}\nlast steps:\n{string.Join('\n', Steps.TakeLast(15))}\n{Describe()}");
+    public void Require(bool condition, string message) =>
+        Assert.True(
+            condition,
+            condition ? "" : $"seed {Seed}: {message}\nlast steps:\n{string.Join('\n', Steps.TakeLast(15))}\n{Describe()}"
+        );
 
     /// <summary>Gets the services that a step can change.</summary>
-    public IEnumerable<Service> Services(Func<Service, bool>? condition = null) => State.All<Service>()
-        .Where(s => condition is null || condition(s)).OrderBy(static s => s.Spec.Annotations.Name, StringComparer.Ordinal);
+    public IEnumerable<Service> Services(Func<Service, bool>? condition = null) =>
+        State
+            .All<Service>()
+            .Where(s => condition is null || condition(s))
+            .OrderBy(static s => s.Spec.Annotations.Name, StringComparer.Ordinal);
 
     // Compares the tasks that really run, not what the managers know.
     private void RequireOneTaskInEachSlot()
     {
-        foreach (IGrouping<(string Service, ulong, string), RunningTask> slot in Cluster.Workload.Running
-            .GroupBy(t => (t.ServiceId, t.Slot, t.Slot != 0 || State.Get<ClusterTask>(t.TaskId)?.HasFirstSlot() == true ? "" : t.Node)))
+        foreach (
+            IGrouping<(string Service, ulong, string), RunningTask> slot in Cluster.Workload.Running.GroupBy(t =>
+                (t.ServiceId, t.Slot, t.Slot != 0 || State.Get<ClusterTask>(t.TaskId)?.HasFirstSlot() == true ? "" : t.Node)
+            )
+        )
         {
-            bool startsFirst = State.Get<Service>(slot.Key.Service) is not { } service
+            bool startsFirst =
+                State.Get<Service>(slot.Key.Service) is not { } service
                 || service.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
                 || service.Spec.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
                 || slot.Any(t => State.Get<ClusterTask>(t.TaskId) is { } task && RebalanceLabels.GetReplaced(task).Length > 0);
@@ -177,7 +189,15 @@ internal sealed class HistoryCluster : IDisposable
         }
     }
 
-    private string Describe() => string.Join('\n', State.All<ClusterTask>().OrderBy(static t => t.ServiceId, StringComparer.Ordinal)
-        .ThenBy(static t => t.Slot).Select(static t =>
-            $"{t.ServiceAnnotations?.Name}.{t.Slot} {t.Id} on {t.NodeId}: {t.ObservedState()}, desired {t.DesiredState} {t.Status?.Err}"));
+    private string Describe() =>
+        string.Join(
+            '\n',
+            State
+                .All<ClusterTask>()
+                .OrderBy(static t => t.ServiceId, StringComparer.Ordinal)
+                .ThenBy(static t => t.Slot)
+                .Select(static t =>
+                    $"{t.ServiceAnnotations?.Name}.{t.Slot} {t.Id} on {t.NodeId}: {t.ObservedState()}, desired {t.DesiredState} {t.Status?.Err}"
+                )
+        );
 }

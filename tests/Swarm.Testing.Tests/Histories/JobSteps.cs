@@ -35,7 +35,8 @@ internal static class JobSteps
         // A global job also starts a task on a node that becomes ready later. Nobody would complete this task.
         history.Require(
             history.RunUntil(() => history.Cluster.Nodes.All(node => IsReady(history, node)), TimeToEnd),
-            $"not all nodes are ready after {TimeToEnd}");
+            $"not all nodes are ready after {TimeToEnd}"
+        );
 
         DateTimeOffset end = history.Cluster.Loop.Now + TimeToEnd;
         while (history.Services(static s => s.IsJob()).FirstOrDefault(job => !HasEnded(history, job)) is { } waiting)
@@ -58,7 +59,11 @@ internal static class JobSteps
         {
             if (random.Next(3) > 0)
             {
-                s.ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1 + (ulong)random.Next(3), TotalCompletions = 1 + (ulong)random.Next(5) };
+                s.ReplicatedJob = new ReplicatedJob
+                {
+                    MaxConcurrent = 1 + (ulong)random.Next(3),
+                    TotalCompletions = 1 + (ulong)random.Next(5),
+                };
             }
             else
             {
@@ -83,7 +88,9 @@ internal static class JobSteps
         }
 
         history.TryCall(
-            () => history.Client.Services.UpdateAsync(job.Id, static spec => spec.Task.ForceUpdate++), SwarmErrorCode.OutOfSequence);
+            () => history.Client.Services.UpdateAsync(job.Id, static spec => spec.Task.ForceUpdate++),
+            SwarmErrorCode.OutOfSequence
+        );
         return true;
     }
 
@@ -112,7 +119,9 @@ internal static class JobSteps
         // A part can be done twice: a lost node completes its task after another node has got a new one.
         bool isComplete = job.Spec.ReplicatedJob is { } replicated
             ? completed.Select(static t => t.Slot).Distinct().Count() == (int)replicated.TotalCompletions
-            : history.State.All<Node>().Where(static n => n.Status?.State == NodeStatus.Types.State.Ready)
+            : history
+                .State.All<Node>()
+                .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready)
                 .All(node => completed.Any(t => t.NodeId == node.Id));
         return isComplete && !Array.Exists(tasks, static t => t.IsActive());
     }

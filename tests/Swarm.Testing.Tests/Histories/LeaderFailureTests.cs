@@ -12,50 +12,58 @@ public sealed class LeaderFailureTests
     private const string Web = "web";
 
     [Fact]
-    public void CreateService_AllTasksRun() => new LeaderFailures
-    {
-        Request = static client => client.Services.CreateAsync(TestWorkload.Service(Web, 5)),
-        Repeated = [SwarmErrorCode.AlreadyExists],
-        FindProblem = static history => FindDifference(history, tasks: 5),
-    }.Run();
+    public void CreateService_AllTasksRun() =>
+        new LeaderFailures
+        {
+            Request = static client => client.Services.CreateAsync(TestWorkload.Service(Web, 5)),
+            Repeated = [SwarmErrorCode.AlreadyExists],
+            FindProblem = static history => FindDifference(history, tasks: 5),
+        }.Run();
 
     [Theory]
     [InlineData(Order.StopFirst)]
     [InlineData(Order.StartFirst)]
-    public void UpdateService_EachTaskIsReplacedOnce(Order order) => new LeaderFailures
-    {
-        Before = history => Create(history, 4, order),
-        Request = static client => client.Services.UpdateAsync(Web, static spec => spec.Task.ForceUpdate = 1),
-        FindProblem = static history =>
+    public void UpdateService_EachTaskIsReplacedOnce(Order order) =>
+        new LeaderFailures
         {
-            // A repeated request that finds only new tasks has no update status.
-            Service service = history.State.GetByName<Service>(Web)!;
-            int updated = history.State.TasksByService(service.Id).Count(static t => t.IsActive() && t.Spec.ForceUpdate == 1);
-            int started = history.Cluster.Workload.Started;
-            return service.UpdateStatus is { State: not UpdateStatus.Types.UpdateState.Completed } update ? $"the update is {update.State}"
-                : updated != 4 ? $"{updated} of 4 tasks have the new spec"
-                : started != 8 ? $"{started} tasks were started instead of 8"
-                : FindDifference(history, tasks: 4);
-        },
-    }.Run();
+            Before = history => Create(history, 4, order),
+            Request = static client => client.Services.UpdateAsync(Web, static spec => spec.Task.ForceUpdate = 1),
+            FindProblem = static history =>
+            {
+                // A repeated request that finds only new tasks has no update status.
+                Service service = history.State.GetByName<Service>(Web)!;
+                int updated = history.State.TasksByService(service.Id).Count(static t => t.IsActive() && t.Spec.ForceUpdate == 1);
+                int started = history.Cluster.Workload.Started;
+                return service.UpdateStatus is { State: not UpdateStatus.Types.UpdateState.Completed } update
+                        ? $"the update is {update.State}"
+                    : updated != 4 ? $"{updated} of 4 tasks have the new spec"
+                    : started != 8 ? $"{started} tasks were started instead of 8"
+                    : FindDifference(history, tasks: 4);
+            },
+        }.Run();
 
     [Fact]
-    public void RemoveService_LeavesNothing() => new LeaderFailures
-    {
-        Before = static history => Create(history, 6, Order.StopFirst),
-        Request = static client => client.Services.RemoveAsync(Web),
-        Repeated = [SwarmErrorCode.NotFound],
-        FindProblem = static history => history.State.All<ClusterTask>().Any() ? "tasks are left" : FindDifference(history, tasks: 0),
-    }.Run();
+    public void RemoveService_LeavesNothing() =>
+        new LeaderFailures
+        {
+            Before = static history => Create(history, 6, Order.StopFirst),
+            Request = static client => client.Services.RemoveAsync(Web),
+            Repeated = [SwarmErrorCode.NotFound],
+            FindProblem = static history => history.State.All<ClusterTask>().Any() ? "tasks are left" : FindDifference(history, tasks: 0),
+        }.Run();
 
     private static void Create(HistoryCluster history, ulong replicas, Order order)
     {
-        history.TryCall(() => history.Client.Services.CreateAsync(
-            TestWorkload.Service(Web, replicas, spec => spec.Update = new UpdateConfig { Order = order, Parallelism = 2 })));
+        history.TryCall(() =>
+            history.Client.Services.CreateAsync(
+                TestWorkload.Service(Web, replicas, spec => spec.Update = new UpdateConfig { Order = order, Parallelism = 2 })
+            )
+        );
         history.Cluster.Converge(TimeSpan.FromMinutes(1));
     }
 
-    private static string? FindDifference(HistoryCluster history, int tasks) => history.Cluster.Workload.Running.Count == tasks
-        ? ClusterInvariants.FindDifference(history.State, history.Cluster.Workload)
-        : $"{history.Cluster.Workload.Running.Count} of {tasks} tasks run";
+    private static string? FindDifference(HistoryCluster history, int tasks) =>
+        history.Cluster.Workload.Running.Count == tasks
+            ? ClusterInvariants.FindDifference(history.State, history.Cluster.Workload)
+            : $"{history.Cluster.Workload.Running.Count} of {tasks} tasks run";
 }

@@ -66,7 +66,8 @@ internal sealed class LeaderFailures
             WaitUntil(
                 history,
                 () => history.State.Index >= start + (ulong)entry || (request.IsCompletedSuccessfully && FindProblem(history) is null),
-                $"entry {entry} of the request");
+                $"entry {entry} of the request"
+            );
             history.Cluster.LoseLeadership(TimeSpan.Zero);
         }
 

@@ -34,8 +34,9 @@ internal static class NodeSteps
     {
         Node node = history.Pick(Nodes(history))!;
         string zone = $"zone-{history.Random.Next(3)}";
-        history.TryCall(() => history.Client.Nodes.UpdateAsync(
-            node.Id, spec => (spec.Annotations ??= new Annotations()).Labels["zone"] = zone));
+        history.TryCall(() =>
+            history.Client.Nodes.UpdateAsync(node.Id, spec => (spec.Annotations ??= new Annotations()).Labels["zone"] = zone)
+        );
         return true;
     }
 
@@ -52,6 +53,9 @@ internal static class NodeSteps
     }
 
     // A node that never opened a session has no description.
-    private static IEnumerable<Node> Nodes(HistoryCluster history) => history.State.All<Node>()
-        .Where(static n => n.Description is not null).OrderBy(static n => n.Description.Hostname, StringComparer.Ordinal);
+    private static IEnumerable<Node> Nodes(HistoryCluster history) =>
+        history
+            .State.All<Node>()
+            .Where(static n => n.Description is not null)
+            .OrderBy(static n => n.Description.Hostname, StringComparer.Ordinal);
 }

@@ -21,7 +21,12 @@ internal static class RandomHistory
 
     private static readonly Operation[] Quiet =
     [
-        .. ServiceSteps.All, .. JobSteps.All, .. DataSteps.All, .. VolumeSteps.All, .. NodeSteps.All, .. ClusterSteps.All,
+        .. ServiceSteps.All,
+        .. JobSteps.All,
+        .. DataSteps.All,
+        .. VolumeSteps.All,
+        .. NodeSteps.All,
+        .. ClusterSteps.All,
         .. FaultSteps.OfTasksAndLeader,
     ];
 
@@ -77,15 +82,19 @@ internal static class RandomHistory
             // A node that never joined completely can disappear at any time.
             history.TryCall(
                 () => history.Client.Nodes.UpdateAsync(node.Id, static spec => spec.Availability = NodeSpec.Types.Availability.Active),
-                SwarmErrorCode.NotFound);
+                SwarmErrorCode.NotFound
+            );
         }
 
         foreach (Service service in history.Services(ServiceSteps.IsPermanent).ToList())
         {
             // While an update makes progress, the managers write the service often.
-            while (!history.TryCall(
-                () => history.Client.Services.UpdateAsync(service.Id, spec => ServiceSteps.MakeRunnable(spec, history.State)),
-                SwarmErrorCode.OutOfSequence))
+            while (
+                !history.TryCall(
+                    () => history.Client.Services.UpdateAsync(service.Id, spec => ServiceSteps.MakeRunnable(spec, history.State)),
+                    SwarmErrorCode.OutOfSequence
+                )
+            )
             {
                 history.RunFor(TimeSpan.FromSeconds(1));
             }
@@ -111,9 +120,9 @@ internal static class RandomHistory
     private static void RequireIdle(HistoryCluster history)
     {
         history.Require(
-            history.Cluster.Loop.RunUntil(
-                () => history.State.All<Node>().All(static n => n.Description is not null), UnusedNodeTimeout),
-            "a node that never opened a session is still in the cluster");
+            history.Cluster.Loop.RunUntil(() => history.State.All<Node>().All(static n => n.Description is not null), UnusedNodeTimeout),
+            "a node that never opened a session is still in the cluster"
+        );
         history.RunFor(IdleTime);
         ulong before = history.State.Index;
         history.RunFor(IdleTime);

@@ -45,7 +45,7 @@ public sealed class RandomHistoryTests
 
         foreach ((string name, int times) in counts)
         {
-            Console.WriteLine($"{times,8} {name}");
+            Console.WriteLine($"{times, 8} {name}");
         }
 
         Assert.True(failures.Count == 0, $"{failures.Count} of {count} seeds failed\n{string.Join("\n\n", failures.Take(5))}");

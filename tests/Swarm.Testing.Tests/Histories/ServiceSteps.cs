@@ -36,8 +36,11 @@ internal static class ServiceSteps
     public static void MakeRunnable(ServiceSpec spec, IStoreReader state)
     {
         // After a rollback, a service can refer to a removed version of a secret.
-        foreach (ResourceReference missing in spec.Task.ResourceReferences
-            .Where(r => r.ResourceType == ResourceType.Secret && state.Get<Secret>(r.ResourceId) is null).ToList())
+        foreach (
+            ResourceReference missing in spec
+                .Task.ResourceReferences.Where(r => r.ResourceType == ResourceType.Secret && state.Get<Secret>(r.ResourceId) is null)
+                .ToList()
+        )
         {
             spec.Task.ResourceReferences.Remove(missing);
         }
@@ -88,7 +91,9 @@ internal static class ServiceSteps
                     {
                         new PortConfig
                         {
-                            TargetPort = 80, PublishedPort = (uint)(8000 + random.Next(3)), PublishMode = PortConfig.Types.PublishMode.Host,
+                            TargetPort = 80,
+                            PublishedPort = (uint)(8000 + random.Next(3)),
+                            PublishMode = PortConfig.Types.PublishMode.Host,
                         },
                     },
                 };
@@ -102,7 +107,10 @@ internal static class ServiceSteps
     {
         ulong replicas = (ulong)history.Random.Next(8);
         return Update(
-            history, static s => s.Spec.Replicated is not null && !VolumeSteps.IsUsedBy(s.Spec), spec => spec.Replicated.Replicas = replicas);
+            history,
+            static s => s.Spec.Replicated is not null && !VolumeSteps.IsUsedBy(s.Spec),
+            spec => spec.Replicated.Replicas = replicas
+        );
     }
 
     private static bool Update(HistoryCluster history)
@@ -134,7 +142,10 @@ internal static class ServiceSteps
 
         // An automatic rollback can use the previous spec first.
         history.TryCall(
-            () => history.Client.Services.RollBackAsync(service.Id), SwarmErrorCode.FailedPrecondition, SwarmErrorCode.OutOfSequence);
+            () => history.Client.Services.RollBackAsync(service.Id),
+            SwarmErrorCode.FailedPrecondition,
+            SwarmErrorCode.OutOfSequence
+        );
         return true;
     }
 
@@ -178,12 +189,13 @@ internal static class ServiceSteps
         spec.Task.ForceUpdate++;
     }
 
-    private static UpdateConfig Updates(SeededRandom random) => new()
-    {
-        Parallelism = (ulong)random.Next(3),
-        Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(random.Next(4))),
-        FailureAction = (FailureAction)random.Next(3),
-        MaxFailureRatio = random.Next(2) * 0.3f,
-        Order = (Order)random.Next(2),
-    };
+    private static UpdateConfig Updates(SeededRandom random) =>
+        new()
+        {
+            Parallelism = (ulong)random.Next(3),
+            Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(random.Next(4))),
+            FailureAction = (FailureAction)random.Next(3),
+            MaxFailureRatio = random.Next(2) * 0.3f,
+            Order = (Order)random.Next(2),
+        };
 }

@@ -43,7 +43,10 @@ internal static class VolumeSteps
                 // The last node can still release the volume.
                 history.Require(history.Cluster.Loop.Now < end, $"volume {volume.Spec.Annotations.Name} is still in use");
                 history.TryCall(
-                    () => history.Client.Volumes.RemoveAsync(volume.Id), SwarmErrorCode.FailedPrecondition, SwarmErrorCode.NotFound);
+                    () => history.Client.Volumes.RemoveAsync(volume.Id),
+                    SwarmErrorCode.FailedPrecondition,
+                    SwarmErrorCode.NotFound
+                );
                 history.RunFor(TimeSpan.FromSeconds(5));
             }
         }
@@ -58,24 +61,33 @@ internal static class VolumeSteps
 
         string name = history.NewName("volume");
         history.TryCall(
-            () => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(name, SimulatedStorage.PluginName)), SwarmErrorCode.AlreadyExists);
-        ServiceSpec service = TestWorkload.Service(history.NewName("database"), 1, spec => spec.Task.ResourceReferences.Add(
-            new ResourceReference { ResourceId = name, ResourceType = ResourceType.Volume }));
+            () => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(name, SimulatedStorage.PluginName)),
+            SwarmErrorCode.AlreadyExists
+        );
+        ServiceSpec service = TestWorkload.Service(history.NewName("database"), 1, spec =>
+            spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = name, ResourceType = ResourceType.Volume })
+        );
         history.TryCall(() => history.Client.Services.CreateAsync(service), SwarmErrorCode.AlreadyExists);
         return true;
     }
 
     private static bool SetAvailability(HistoryCluster history, Availability availability)
     {
-        Volume? volume = history.Pick(history.State.All<Volume>().Where(v => v.Spec.Availability != availability && !v.PendingDelete)
-            .OrderBy(static v => v.Spec.Annotations.Name, StringComparer.Ordinal));
+        Volume? volume = history.Pick(
+            history
+                .State.All<Volume>()
+                .Where(v => v.Spec.Availability != availability && !v.PendingDelete)
+                .OrderBy(static v => v.Spec.Annotations.Name, StringComparer.Ordinal)
+        );
         if (volume is null)
         {
             return false;
         }
 
         history.TryCall(
-            () => history.Client.Volumes.UpdateAsync(volume.Id, spec => spec.Availability = availability), SwarmErrorCode.OutOfSequence);
+            () => history.Client.Volumes.UpdateAsync(volume.Id, spec => spec.Availability = availability),
+            SwarmErrorCode.OutOfSequence
+        );
         return true;
     }
 }

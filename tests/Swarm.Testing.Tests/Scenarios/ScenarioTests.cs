@@ -12,9 +12,10 @@ public sealed class ScenarioTests
 
     private static readonly ConcurrentDictionary<ulong, Lazy<ClusterScenarioResult>> Results = new();
 
-    public static TheoryData<ulong> Seeds => Environment.GetEnvironmentVariable("SWARM_SEED") is { Length: > 0 } seed
-        ? [ulong.Parse(seed, CultureInfo.InvariantCulture)]
-        : [.. Enumerable.Range(1, TestSeeds.Of(SeedCount)).Select(i => (ulong)i)];
+    public static TheoryData<ulong> Seeds =>
+        Environment.GetEnvironmentVariable("SWARM_SEED") is { Length: > 0 } seed
+            ? [ulong.Parse(seed, CultureInfo.InvariantCulture)]
+            : [.. Enumerable.Range(1, TestSeeds.Of(SeedCount)).Select(i => (ulong)i)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -35,14 +36,20 @@ public sealed class ScenarioTests
         Console.WriteLine(statistics);
         Assert.True(statistics.Median("messages sent") >= 1000, statistics.ToString());
         Assert.True(statistics.Median("messages lost") >= 20, statistics.ToString());
-        foreach (string fault in (string[])["agent crashes", "agent restarts", "log: terms ended", "task failed", "link cut one way", "service scaled"])
+        foreach (
+            string fault in (string[])
+                ["agent crashes", "agent restarts", "log: terms ended", "task failed", "link cut one way", "service scaled"]
+        )
         {
             Assert.True(statistics.Median(fault) >= 1, $"{fault}: fewer than half of the seeds have it\n{statistics}");
         }
 
         if (statistics.Runs == SeedCount)
         {
-            foreach (string fault in (string[])["log: entries lost", "log: entries late", "agent crashes while joining", "network slow", "calls repeated"])
+            foreach (
+                string fault in (string[])
+                    ["log: entries lost", "log: entries late", "agent crashes while joining", "network slow", "calls repeated"]
+            )
             {
                 Assert.True(statistics.Names.Contains(fault), $"{fault}: no seed has it\n{statistics}");
             }
@@ -52,25 +59,34 @@ public sealed class ScenarioTests
     [Fact]
     public void SameSeed_InTwoProcesses_SameTrace()
     {
-        string here = new ClusterScenario(new ClusterScenarioOptions { Seed = 7 }).Run().TraceHash.ToString("x16", CultureInfo.InvariantCulture);
+        string here = new ClusterScenario(new ClusterScenarioOptions { Seed = 7 })
+            .Run()
+            .TraceHash.ToString("x16", CultureInfo.InvariantCulture);
 
         Assert.Contains($"seed 7: trace {here},", RunProcess(7), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void OtherSeed_OtherTrace() => Assert.NotEqual(
-        new ClusterScenario(new ClusterScenarioOptions { Seed = 1, Tasks = 30 }).Run().TraceHash,
-        new ClusterScenario(new ClusterScenarioOptions { Seed = 2, Tasks = 30 }).Run().TraceHash);
+    public void OtherSeed_OtherTrace() =>
+        Assert.NotEqual(
+            new ClusterScenario(new ClusterScenarioOptions { Seed = 1, Tasks = 30 }).Run().TraceHash,
+            new ClusterScenario(new ClusterScenarioOptions { Seed = 2, Tasks = 30 }).Run().TraceHash
+        );
 
     // The tests share the results, because each run takes long.
-    private static ClusterScenarioResult Result(ulong seed) => Results.GetOrAdd(
-        seed, static s => new Lazy<ClusterScenarioResult>(() => new ClusterScenario(new ClusterScenarioOptions { Seed = s }).Run())).Value;
+    private static ClusterScenarioResult Result(ulong seed) =>
+        Results
+            .GetOrAdd(seed, static s => new Lazy<ClusterScenarioResult>(() =>
+                new ClusterScenario(new ClusterScenarioOptions { Seed = s }).Run()
+            ))
+            .Value;
 
     private static string RunProcess(ulong seed)
     {
         string tool = Path.Combine(AppContext.BaseDirectory, "..", "..", "Simulate", "release", "Simulate");
-        using Process process = Process.Start(new ProcessStartInfo(tool, [seed.ToString(CultureInfo.InvariantCulture),
-            "1"]) { RedirectStandardOutput = true })!;
+        using Process process = Process.Start(
+            new ProcessStartInfo(tool, [seed.ToString(CultureInfo.InvariantCulture), "1"]) { RedirectStandardOutput = true }
+        )!;
         string output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         return output;

@@ -89,11 +89,12 @@ public sealed class VolumeScenarioTests
         Assert.Empty(_storage.Violations);
     }
 
-    private static void Run(RepeatedCalls calls, Func<Task> call) => calls.Run(async () =>
-    {
-        await call();
-        return true;
-    });
+    private static void Run(RepeatedCalls calls, Func<Task> call) =>
+        calls.Run(async () =>
+        {
+            await call();
+            return true;
+        });
 
     private static void WaitFor(SimulatedCluster cluster, Func<bool> condition, string what) =>
         Assert.True(cluster.Loop.RunUntil(condition, Limit), $"seed {cluster.Loop.Seed}: this did not happen: {what}");
@@ -103,10 +104,15 @@ public sealed class VolumeScenarioTests
 
     private SimulatedCluster Start(ulong seed)
     {
-        var cluster = new SimulatedCluster(new SimulatedClusterOptions
-        {
-            Seed = seed, Workers = 3, Storage = _storage, Log = new FaultyProposerOptions { FaultyTerms = 0 },
-        });
+        var cluster = new SimulatedCluster(
+            new SimulatedClusterOptions
+            {
+                Seed = seed,
+                Workers = 3,
+                Storage = _storage,
+                Log = new FaultyProposerOptions { FaultyTerms = 0 },
+            }
+        );
         cluster.Start();
         return cluster;
     }
@@ -116,17 +122,23 @@ public sealed class VolumeScenarioTests
     {
         string id = calls.Run(() => cluster.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(Data, SimulatedStorage.PluginName))).Id;
         calls.Run(() => cluster.Client.Services.CreateAsync(TestWorkload.Service("db", replicas: 1, spec =>
-        {
-            spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = Data, ResourceType = ResourceType.Volume });
-            spec.Task.Placement = new Placement { Constraints = { "node.role==worker" } };
-        })));
+                {
+                    spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = Data, ResourceType = ResourceType.Volume });
+                    spec.Task.Placement = new Placement { Constraints = { "node.role==worker" } };
+                })));
         WaitForUser(cluster);
         return id;
     }
 
     // The task runs, and the volume is available only on its node.
-    private void WaitForUser(SimulatedCluster cluster) => WaitFor(
-        cluster,
-        () => cluster.Workload.Running is [{ } task] && _storage.NodesOf(Data) is [{ } node] && node == task.Node && cluster.IsConverged(),
-        "the service runs with its volume");
+    private void WaitForUser(SimulatedCluster cluster) =>
+        WaitFor(
+            cluster,
+            () =>
+                cluster.Workload.Running is [{ } task]
+                && _storage.NodesOf(Data) is [{ } node]
+                && node == task.Node
+                && cluster.IsConverged(),
+            "the service runs with its volume"
+        );
 }

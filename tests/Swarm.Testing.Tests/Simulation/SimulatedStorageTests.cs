@@ -19,10 +19,14 @@ public sealed class SimulatedStorageTests
         _controller = new Csi.Controller.ControllerClient(_storage.CreatePlugins("leader").Find(SimulatedStorage.PluginName)!);
         _node = new Csi.Node.NodeClient(_storage.CreatePlugins(Node).Find(SimulatedStorage.PluginName)!);
         _controller.CreateVolume(new Csi.CreateVolumeRequest { Name = Data });
-        _controller.ControllerPublishVolume(new Csi.ControllerPublishVolumeRequest
-        {
-            VolumeId = Data, NodeId = Node, VolumeCapability = CsiMessages.ToCapability(null),
-        });
+        _controller.ControllerPublishVolume(
+            new Csi.ControllerPublishVolumeRequest
+            {
+                VolumeId = Data,
+                NodeId = Node,
+                VolumeCapability = CsiMessages.ToCapability(null),
+            }
+        );
         _node.NodeStageVolume(new Csi.NodeStageVolumeRequest { VolumeId = Data, PublishContext = { ["node"] = Node } });
         _node.NodePublishVolume(new Csi.NodePublishVolumeRequest { VolumeId = Data });
     }

@@ -134,22 +134,24 @@ public sealed class SimulationLoopTests
         Channel<int> back = Channel.CreateBounded<int>(4);
         SeededRandom random = loop.ForkRandom();
         int got = 0;
-        Task left = a.Create("m").RunAsync(async () =>
-        {
-            for (int i = 0; i < 100; i++)
+        Task left = a.Create("m")
+            .RunAsync(async () =>
             {
-                await Task.Delay(random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(1)), a.Time);
-                await there.Writer.WriteAsync(i);
-                got += await back.Reader.ReadAsync();
-            }
-        });
-        Task right = b.Create("m").RunAsync(async () =>
-        {
-            for (int i = 0; i < 100; i++)
+                for (int i = 0; i < 100; i++)
+                {
+                    await Task.Delay(random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(1)), a.Time);
+                    await there.Writer.WriteAsync(i);
+                    got += await back.Reader.ReadAsync();
+                }
+            });
+        Task right = b.Create("m")
+            .RunAsync(async () =>
             {
-                await back.Writer.WriteAsync(await there.Reader.ReadAsync());
-            }
-        });
+                for (int i = 0; i < 100; i++)
+                {
+                    await back.Writer.WriteAsync(await there.Reader.ReadAsync());
+                }
+            });
 
         Assert.True(loop.RunUntil(() => left.IsCompleted && right.IsCompleted, Hour));
         Assert.Equal(4950, got);

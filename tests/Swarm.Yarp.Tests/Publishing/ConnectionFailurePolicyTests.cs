@@ -9,14 +9,15 @@ namespace Swarm.Yarp.Tests.Publishing;
 
 public sealed class ConnectionFailurePolicyTests
 {
-    public static TheoryData<ForwarderError, Exception, bool> Failures => new()
-    {
-        { ForwarderError.Request, new HttpRequestException(HttpRequestError.ConnectionError), true },
-        { ForwarderError.Request, new HttpRequestException(HttpRequestError.ResponseEnded), false },
-        { ForwarderError.RequestTimedOut, new TaskCanceledException("no connection", new TimeoutException()), true },
-        { ForwarderError.RequestTimedOut, new TaskCanceledException("no response"), false },
-        { ForwarderError.ResponseBodyClient, new HttpRequestException(HttpRequestError.ConnectionError), false },
-    };
+    public static TheoryData<ForwarderError, Exception, bool> Failures =>
+        new()
+        {
+            { ForwarderError.Request, new HttpRequestException(HttpRequestError.ConnectionError), true },
+            { ForwarderError.Request, new HttpRequestException(HttpRequestError.ResponseEnded), false },
+            { ForwarderError.RequestTimedOut, new TaskCanceledException("no connection", new TimeoutException()), true },
+            { ForwarderError.RequestTimedOut, new TaskCanceledException("no response"), false },
+            { ForwarderError.ResponseBodyClient, new HttpRequestException(HttpRequestError.ConnectionError), false },
+        };
 
     [Theory]
     [MemberData(nameof(Failures))]
@@ -49,8 +50,11 @@ public sealed class ConnectionFailurePolicyTests
         public List<string> Changes { get; } = [];
 
         public void SetPassive(
-            ClusterState cluster, DestinationState destination, DestinationHealth newHealth, TimeSpan reactivationPeriod) =>
-            Changes.Add($"{destination.DestinationId} {newHealth}");
+            ClusterState cluster,
+            DestinationState destination,
+            DestinationHealth newHealth,
+            TimeSpan reactivationPeriod
+        ) => Changes.Add($"{destination.DestinationId} {newHealth}");
 
         public void SetActive(ClusterState cluster, IEnumerable<NewActiveDestinationHealth> newHealthStates) =>
             throw new InvalidOperationException("the policy must not change the active health");

@@ -22,7 +22,11 @@ public sealed class RouteTableTests
     public void Find_Request_SelectsTheMostExactRoute(string host, string path, string? expected)
     {
         RouteTable<string> table = Create(
-            ("shop", "shop.example", ""), ("api", "shop.example", "/api"), ("all", "*.shop.example", ""), ("status", "", "/status"));
+            ("shop", "shop.example", ""),
+            ("api", "shop.example", "/api"),
+            ("all", "*.shop.example", ""),
+            ("status", "", "/status")
+        );
 
         Assert.Equal(expected, table.Find(host, path));
         Assert.Empty(table.Conflicts);
@@ -37,31 +41,36 @@ public sealed class RouteTableTests
         Assert.StartsWith(
             "service new is not published at b.example/X, because the older service old is there",
             Assert.Single(table.Conflicts),
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void Find_AnyRoutes_GivesTheSameAsASearchOfAll() =>
-        Gen.Select(Gen.Int[0, Hosts.Length - 1], Gen.Int[0, Paths.Length - 1]).Array[0, 12].Sample(static routes =>
-        {
-            (string Name, string Host, string Path)[] all = [.. routes.Select(static (r, i) => ($"r{i}", Hosts[r.Item1], Paths[r.Item2]))];
-            RouteTable<string> table = Create(all);
-            foreach (string host in Hosts.Where(static h => h.Length > 0 && h[0] != '*').Append("c.b.a.example"))
+        Gen.Select(Gen.Int[0, Hosts.Length - 1], Gen.Int[0, Paths.Length - 1])
+            .Array[0, 12]
+            .Sample(static routes =>
             {
-                foreach (string path in Paths.Append("/x/z").Append("/x/y/z"))
+                (string Name, string Host, string Path)[] all =
+                [
+                    .. routes.Select(static (r, i) => ($"r{i}", Hosts[r.Item1], Paths[r.Item2])),
+                ];
+                RouteTable<string> table = Create(all);
+                foreach (string host in Hosts.Where(static h => h.Length > 0 && h[0] != '*').Append("c.b.a.example"))
                 {
-                    string? expected = all
-                        .Where(r => IsMatch(r.Host, host))
-                        .Where(r => new PathString(path).StartsWithSegments(r.Path, StringComparison.OrdinalIgnoreCase))
-                        .OrderByDescending(r => r.Host == host)
-                        .ThenByDescending(static r => r.Host.Length)
-                        .ThenByDescending(static r => r.Path.Length)
-                        .Select(static r => r.Name)
-                        .FirstOrDefault();
-                    Assert.Equal(expected, table.Find(host, path));
+                    foreach (string path in Paths.Append("/x/z").Append("/x/y/z"))
+                    {
+                        string? expected = all.Where(r => IsMatch(r.Host, host))
+                            .Where(r => new PathString(path).StartsWithSegments(r.Path, StringComparison.OrdinalIgnoreCase))
+                            .OrderByDescending(r => r.Host == host)
+                            .ThenByDescending(static r => r.Host.Length)
+                            .ThenByDescending(static r => r.Path.Length)
+                            .Select(static r => r.Name)
+                            .FirstOrDefault();
+                        Assert.Equal(expected, table.Find(host, path));
+                    }
                 }
-            }
-        });
+            });
 
     private static bool IsMatch(string pattern, string host) =>
         pattern.Length == 0 || pattern == host || (pattern[0] == '*' && host.EndsWith(pattern[1..], StringComparison.Ordinal));

@@ -23,7 +23,11 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _gateway.DisposeAsync();
 
     [Theory]
-    [InlineData("/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9", "/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9", "/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9")]
+    [InlineData(
+        "/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9",
+        "/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9",
+        "/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9"
+    )]
     [InlineData("/%61pi/a%2Fb", "/%61pi/a%2Fb", "/a%2Fb")]
     [InlineData("/api?q=/../", "/api?q=/../", "/?q=/../")]
     [InlineData("/api/a#b\\c", "/api/a%23b%5Cc", "/a%23b%5Cc")]
@@ -35,13 +39,23 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     {
         SwarmEndpoint task = await _gateway.AddServerAsync(EchoAsync);
         _gateway.Cluster.Put("all", [(GatewayLabels.Path, "/api")], task);
-        _gateway.Cluster.Put("strip", [(GatewayLabels.Host, "strip.example"), (GatewayLabels.Path, "/api"), (GatewayLabels.StripPath, "true")], task);
+        _gateway.Cluster.Put(
+            "strip",
+            [(GatewayLabels.Host, "strip.example"), (GatewayLabels.Path, "/api"), (GatewayLabels.StripPath, "true")],
+            task
+        );
         _thumbprint = _gateway.SendHost(Host);
         await _gateway.StartAsync();
 
         Assert.Contains($"Location: https://{Host}{complete}", await SendAsync(sent, Host));
-        Assert.Contains($"X-Target: {complete}", await SendAsync(sent.Replace(Host, "all.example", StringComparison.Ordinal), "all.example"));
-        Assert.Contains($"X-Target: {stripped}", await SendAsync(sent.Replace(Host, "strip.example", StringComparison.Ordinal), "strip.example"));
+        Assert.Contains(
+            $"X-Target: {complete}",
+            await SendAsync(sent.Replace(Host, "all.example", StringComparison.Ordinal), "all.example")
+        );
+        Assert.Contains(
+            $"X-Target: {stripped}",
+            await SendAsync(sent.Replace(Host, "strip.example", StringComparison.Ordinal), "strip.example")
+        );
     }
 
     [Theory]
@@ -78,7 +92,8 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
 
         await Eventually.TrueAsync("the gateway has used four connections", async () =>
-            connections.Add(await _gateway.Http.GetStringAsync(Url)) && connections.Count == 4);
+            connections.Add(await _gateway.Http.GetStringAsync(Url)) && connections.Count == 4
+        );
     }
 
     private static Task EchoAsync(HttpContext http)

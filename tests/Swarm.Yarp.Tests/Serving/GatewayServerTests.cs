@@ -30,7 +30,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
     public async Task Request_WithForgedHeaders_ReachesTheTaskWithTheRealClient()
     {
         string[] names = ["Host", "Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Real-IP"];
-        await StartAsync(await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Select(n => http.Request.Headers[n])))));
+        await StartAsync(
+            await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Select(n => http.Request.Headers[n]))))
+        );
         Array.ForEach(names[1..], name => _gateway.Http.DefaultRequestHeaders.Add(name, "forged"));
 
         using HttpResponseMessage response = await _gateway.Http.GetAsync(Url);
@@ -38,7 +40,8 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal(HttpVersion.Version20, response.Version);
         Assert.Equal(
             "shop.example proto=https;host=\"shop.example\";for=127.0.0.1 127.0.0.1 https shop.example 127.0.0.1",
-            await response.Content.ReadAsStringAsync());
+            await response.Content.ReadAsStringAsync()
+        );
     }
 
     [Fact]
@@ -50,7 +53,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
         _gateway.SendHost("plain.example", HostStatus.Types.Source.None, hasCertificate: false);
         await StartAsync(task);
         Assert.Equal("task", await _gateway.Http.GetStringAsync("http://plain.example/" + Challenge + "token"));
-        await Eventually.TrueAsync("the redirect", async () => (await _gateway.Http.GetAsync("http://shop.example/")).Headers.Location is not null);
+        await Eventually.TrueAsync("the redirect", async () =>
+            (await _gateway.Http.GetAsync("http://shop.example/")).Headers.Location is not null
+        );
 
         using HttpResponseMessage usual = await _gateway.Http.PostAsync("http://shop.example/a%20b?c=d", null);
         using HttpResponseMessage other = await _gateway.Http.GetAsync($"http://shop.example:{_gateway.HttpPort}/{Challenge}%3Cb%3E");
@@ -70,7 +75,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
         _gateway.SendHost("plain.shop.example", HostStatus.Types.Source.None, hasCertificate: false);
         _gateway.SendHost("*.shop.example", HostStatus.Types.Source.Own);
         await _gateway.StartAsync();
-        await Eventually.TrueAsync("the redirect", async () => (await _gateway.Http.GetAsync("http://any.shop.example/")).Headers.Location is not null);
+        await Eventually.TrueAsync("the redirect", async () =>
+            (await _gateway.Http.GetAsync("http://any.shop.example/")).Headers.Location is not null
+        );
 
         using HttpResponseMessage deeper = await _gateway.Http.GetAsync("http://a.b.shop.example/");
 
@@ -86,7 +93,11 @@ public sealed class GatewayServerTests : IAsyncDisposable
     public async Task Request_InternationalName_IsRedirectedAndServed(string label)
     {
         const string Name = "xn--bcher-kva.example";
-        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, label)], await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.Cluster.Put(
+            "shop",
+            [(GatewayLabels.Host, label)],
+            await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"))
+        );
         _gateway.SendHost(Name);
         await _gateway.StartAsync();
 
@@ -101,7 +112,10 @@ public sealed class GatewayServerTests : IAsyncDisposable
     {
         await StartAsync(await _gateway.AddServerAsync(EchoWebSocketAsync));
         using var socket = new ClientWebSocket();
-        (socket.Options.HttpVersion, socket.Options.HttpVersionPolicy) = (new Version(version, 2 - version), HttpVersionPolicy.RequestVersionExact);
+        (socket.Options.HttpVersion, socket.Options.HttpVersionPolicy) = (
+            new Version(version, 2 - version),
+            HttpVersionPolicy.RequestVersionExact
+        );
         await socket.ConnectAsync(new Uri("wss://shop.example/"), _gateway.Http, default);
 
         string renewed = _gateway.SendHost(Host);
@@ -124,7 +138,13 @@ public sealed class GatewayServerTests : IAsyncDisposable
     {
         await StartAsync(await _gateway.AddServerAsync(EchoGrpcAsync, HttpProtocols.Http2), (GatewayLabels.Protocol, "h2c"));
         using var channel = GrpcChannel.ForAddress(Url, new GrpcChannelOptions { HttpClient = _gateway.Http });
-        var method = new Method<string, string>(MethodType.DuplexStreaming, "Shop", "Echo", Marshallers.StringMarshaller, Marshallers.StringMarshaller);
+        var method = new Method<string, string>(
+            MethodType.DuplexStreaming,
+            "Shop",
+            "Echo",
+            Marshallers.StringMarshaller,
+            Marshallers.StringMarshaller
+        );
         using AsyncDuplexStreamingCall<string, string> call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null, default);
 
         foreach (string text in new[] { "first", "second" })
@@ -149,7 +169,10 @@ public sealed class GatewayServerTests : IAsyncDisposable
 
         using HttpResponseMessage response = await _gateway.Http.GetAsync(Url);
 
-        Assert.Equal((HttpStatusCode.ServiceUnavailable, "text/html"), (response.StatusCode, response.Content.Headers.ContentType!.MediaType));
+        Assert.Equal(
+            (HttpStatusCode.ServiceUnavailable, "text/html"),
+            (response.StatusCode, response.Content.Headers.ContentType!.MediaType)
+        );
         Assert.Contains("not available at the moment", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
@@ -164,7 +187,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
         await Assert.ThrowsAsync<HttpRequestException>(() => _gateway.GetStatusAsync(Url));
 
         _gateway.SendHost(Host);
-        await Eventually.TrueAsync("the redirect", async () => await _gateway.GetStatusAsync("http://shop.example/") == HttpStatusCode.PermanentRedirect);
+        await Eventually.TrueAsync("the redirect", async () =>
+            await _gateway.GetStatusAsync("http://shop.example/") == HttpStatusCode.PermanentRedirect
+        );
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync(Url));
         Assert.Equal("token.account", await _gateway.Http.GetStringAsync("http://shop.example/.well-known/acme-challenge/token"));
 
@@ -197,7 +222,15 @@ public sealed class GatewayServerTests : IAsyncDisposable
 
         Task<string> response = PostAsync("order");
         await reported;
-        Assert.Equal(new ServiceTraffic { OpenConnections = 1, WasUsed = true, IsClientWaiting = true }, await MeasureAsync());
+        Assert.Equal(
+            new ServiceTraffic
+            {
+                OpenConnections = 1,
+                WasUsed = true,
+                IsClientWaiting = true,
+            },
+            await MeasureAsync()
+        );
         _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
         await Eventually.TrueAsync("the request has found the task", async () => (await MeasureAsync())?.IsClientWaiting == false);
         await _gateway.AddServerAsync(EchoBodyAsync, port: task.Port);
@@ -214,12 +247,14 @@ public sealed class GatewayServerTests : IAsyncDisposable
         var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var measured = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _gateway.Cluster.IsBalanced = isBalanced;
-        await StartAsync(await _gateway.AddServerAsync(async http =>
-        {
-            arrived.SetResult();
-            await measured.Task;
-            await EchoBodyAsync(http);
-        }));
+        await StartAsync(
+            await _gateway.AddServerAsync(async http =>
+            {
+                arrived.SetResult();
+                await measured.Task;
+                await EchoBodyAsync(http);
+            })
+        );
 
         Task<string> response = PostAsync("order");
         await arrived.Task.WaitAsync(TestLimits.Hang);
@@ -269,7 +304,11 @@ public sealed class GatewayServerTests : IAsyncDisposable
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(_gateway.StartAsync);
 
-        Assert.Contains($"Stop the program that uses the port, or set another address with {option} ", error.Message, StringComparison.Ordinal);
+        Assert.Contains(
+            $"Stop the program that uses the port, or set another address with {option} ",
+            error.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -305,7 +344,11 @@ public sealed class GatewayServerTests : IAsyncDisposable
     [InlineData("swarm-gateway", Host, HttpStatusCode.LoopDetected)]
     [InlineData("swarm-gateway", "other.example", HttpStatusCode.PermanentRedirect)]
     [InlineData("other-proxy", Host, HttpStatusCode.PermanentRedirect)]
-    public async Task Http_WithTheHeadersOfAProxy_NeverReachesATaskThatNeedsHttps(string proxy, string forwardedHost, HttpStatusCode expected)
+    public async Task Http_WithTheHeadersOfAProxy_NeverReachesATaskThatNeedsHttps(
+        string proxy,
+        string forwardedHost,
+        HttpStatusCode expected
+    )
     {
         await StartAsync(await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
         _gateway.Http.DefaultRequestHeaders.Add("CDN-Loop", proxy);
@@ -317,7 +360,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
     [Fact]
     public async Task Request_FromATaskThatCopiesHeaders_IsNoLoop()
     {
-        await StartAsync(await _gateway.AddServerAsync(static http => http.Response.WriteAsync(http.Request.Headers["CDN-Loop"].ToString())));
+        await StartAsync(
+            await _gateway.AddServerAsync(static http => http.Response.WriteAsync(http.Request.Headers["CDN-Loop"].ToString()))
+        );
         _gateway.Http.DefaultRequestHeaders.Add("CDN-Loop", "swarm-gateway");
 
         Assert.Equal("swarm-gateway, swarm-gateway", await _gateway.Http.GetStringAsync(Url));
@@ -335,7 +380,11 @@ public sealed class GatewayServerTests : IAsyncDisposable
     [Fact]
     public async Task Request_NameWithADotAtTheEnd_FindsItsRoute()
     {
-        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.Cluster.Put(
+            "shop",
+            [(GatewayLabels.Host, Host)],
+            await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"))
+        );
         _gateway.SendHost(Host, HostStatus.Types.Source.None, hasCertificate: false);
         await _gateway.StartAsync();
         _gateway.Http.DefaultRequestHeaders.Host = "SHOP.example.";
@@ -347,7 +396,9 @@ public sealed class GatewayServerTests : IAsyncDisposable
     public async Task Request_WithOtherFormsOfForgedHeaders_LosesThem()
     {
         string[] names = ["X_Forwarded_For", "X_Real_IP", "X-Forwarded-Port", "x-forwarded-ssl", "X_Other"];
-        await StartAsync(await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Where(http.Request.Headers.ContainsKey)))));
+        await StartAsync(
+            await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Where(http.Request.Headers.ContainsKey))))
+        );
         Array.ForEach(names, name => _gateway.Http.DefaultRequestHeaders.Add(name, "forged"));
 
         Assert.Equal("X_Other", await _gateway.Http.GetStringAsync(Url));
@@ -369,11 +420,13 @@ public sealed class GatewayServerTests : IAsyncDisposable
     public async Task Connection_ToATaskIsIdle_IsClosed()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await StartAsync(await _gateway.AddServerAsync(http =>
-        {
-            http.Features.Get<IConnectionLifetimeFeature>()!.ConnectionClosed.Register(() => closed.TrySetResult());
-            return http.Response.WriteAsync("task");
-        }));
+        await StartAsync(
+            await _gateway.AddServerAsync(http =>
+            {
+                http.Features.Get<IConnectionLifetimeFeature>()!.ConnectionClosed.Register(() => closed.TrySetResult());
+                return http.Response.WriteAsync("task");
+            })
+        );
 
         Assert.Equal("task", await _gateway.Http.GetStringAsync(Url));
 
@@ -458,7 +511,19 @@ public sealed class GatewayServerTests : IAsyncDisposable
         return reported.Task.WaitAsync(TestLimits.Hang);
     }
 
-    private async Task<ServiceTraffic?> MeasureAsync(bool isClosed = false) => (await _gateway.Traffic.MeasureTrafficAsync(
-        [new ScaledService { ServiceId = "id-shop", CountsConnections = true, ScalesToZero = true, IsClosed = isClosed }], default))
-        .GetValueOrDefault("id-shop");
+    private async Task<ServiceTraffic?> MeasureAsync(bool isClosed = false) =>
+        (
+            await _gateway.Traffic.MeasureTrafficAsync(
+                [
+                    new ScaledService
+                    {
+                        ServiceId = "id-shop",
+                        CountsConnections = true,
+                        ScalesToZero = true,
+                        IsClosed = isClosed,
+                    },
+                ],
+                default
+            )
+        ).GetValueOrDefault("id-shop");
 }

@@ -22,22 +22,23 @@ internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
     public bool IsBalanced { get; set; }
 
     /// <summary>Creates or changes a service.</summary>
-    public void Put(string name, (string Label, string Value)[] labels, params SwarmEndpoint[] endpoints) => Change(() =>
-    {
-        var service = new Service
+    public void Put(string name, (string Label, string Value)[] labels, params SwarmEndpoint[] endpoints) =>
+        Change(() =>
         {
-            Id = "id-" + name,
-            Meta = _services.GetValueOrDefault(name)?.Meta ?? new Meta { CreatedAt = new Timestamp { Seconds = _services.Count + 1 } },
-            Spec = new ServiceSpec { Annotations = new Annotations { Name = name } },
-        };
-        foreach ((string label, string value) in labels)
-        {
-            service.Spec.Annotations.Labels[label] = value;
-        }
+            var service = new Service
+            {
+                Id = "id-" + name,
+                Meta = _services.GetValueOrDefault(name)?.Meta ?? new Meta { CreatedAt = new Timestamp { Seconds = _services.Count + 1 } },
+                Spec = new ServiceSpec { Annotations = new Annotations { Name = name } },
+            };
+            foreach ((string label, string value) in labels)
+            {
+                service.Spec.Annotations.Labels[label] = value;
+            }
 
-        _services[name] = service;
-        _endpoints[name] = endpoints;
-    });
+            _services[name] = service;
+            _endpoints[name] = endpoints;
+        });
 
     public void Remove(string name) => Change(() => _services.Remove(name));
 

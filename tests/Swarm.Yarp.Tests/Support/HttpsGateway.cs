@@ -56,11 +56,14 @@ internal sealed class HttpsGateway : IAsyncDisposable
     public async Task StartAsync()
     {
         await ListenAsync();
-        await Eventually.TrueAsync("the gateway is ready", async () => await GetStatusAsync("http://unknown.invalid/") == HttpStatusCode.NotFound);
+        await Eventually.TrueAsync("the gateway is ready", async () =>
+            await GetStatusAsync("http://unknown.invalid/") == HttpStatusCode.NotFound
+        );
     }
 
     /// <summary>Runs only the step of the host that comes before the start of a node.</summary>
-    public Task BeginStartAsync() => _hosts[0].Services.GetServices<IHostedService>().OfType<IHostedLifecycleService>().Single().StartingAsync(default);
+    public Task BeginStartAsync() =>
+        _hosts[0].Services.GetServices<IHostedService>().OfType<IHostedLifecycleService>().Single().StartingAsync(default);
 
     public Task ListenAsync() => _hosts[0].StartAsync();
 
@@ -75,7 +78,12 @@ internal sealed class HttpsGateway : IAsyncDisposable
     {
         var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
         policy.CustomTrustStore.Add(_authority.Certificate);
-        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, ConnectCallback = ConnectAsync };
+        var handler = new SocketsHttpHandler
+        {
+            AllowAutoRedirect = false,
+            UseProxy = false,
+            ConnectCallback = ConnectAsync,
+        };
         (handler.SslOptions.CertificateChainPolicy, handler.SslOptions.AllowTlsResume) = (policy, false);
         handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
         {
@@ -89,14 +97,29 @@ internal sealed class HttpsGateway : IAsyncDisposable
     public string SendHost(string host, HostStatus.Types.Source source = HostStatus.Types.Source.Automatic, bool hasCertificate = true)
     {
         using X509Certificate2 certificate = _authority.Issue(host);
-        string pem = hasCertificate ? $"{certificate.ExportCertificatePem()}\n{certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}" : "";
-        var changed = new GatewayHost { Host = host, Source = source, Pem = ByteString.CopyFromUtf8(pem) };
-        _manager.Messages.Writer.TryWrite(new HostChanges { Changed = { changed }, IsComplete = true, AccountThumbprint = "account" });
+        string pem = hasCertificate
+            ? $"{certificate.ExportCertificatePem()}\n{certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}"
+            : "";
+        var changed = new GatewayHost
+        {
+            Host = host,
+            Source = source,
+            Pem = ByteString.CopyFromUtf8(pem),
+        };
+        _manager.Messages.Writer.TryWrite(
+            new HostChanges
+            {
+                Changed = { changed },
+                IsComplete = true,
+                AccountThumbprint = "account",
+            }
+        );
         return certificate.Thumbprint;
     }
 
     /// <summary>Rejects all calls, as a node without a cluster does.</summary>
-    public void LeaveCluster() => _manager.Messages.Writer.Complete(new SwarmException(SwarmErrorCode.Unavailable, "the node is not running"));
+    public void LeaveCluster() =>
+        _manager.Messages.Writer.Complete(new SwarmException(SwarmErrorCode.Unavailable, "the node is not running"));
 
     /// <summary>Ends the stream of certificates, and rejects all further calls.</summary>
     public void LoseManager() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
@@ -153,19 +176,39 @@ internal sealed class HttpsGateway : IAsyncDisposable
         }
 
         public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(
-            Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
-            new((IAsyncStreamReader<TOut>)(object)this, Task.FromResult(Metadata.Empty), static () => default, static () => [], static () => { });
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options,
+            TIn request
+        ) =>
+            new(
+                (IAsyncStreamReader<TOut>)(object)this,
+                Task.FromResult(Metadata.Empty),
+                static () => default,
+                static () => [],
+                static () => { }
+            );
 
         public override TOut BlockingUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
             throw new InvalidOperationException(method.Name);
 
-        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
-            throw new InvalidOperationException(method.Name);
+        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options,
+            TIn request
+        ) => throw new InvalidOperationException(method.Name);
 
-        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) =>
-            throw new InvalidOperationException(method.Name);
+        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options
+        ) => throw new InvalidOperationException(method.Name);
 
-        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) =>
-            throw new InvalidOperationException(method.Name);
+        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method,
+            string? host,
+            CallOptions options
+        ) => throw new InvalidOperationException(method.Name);
     }
 }

@@ -13,7 +13,9 @@ internal sealed partial class Template : GoTemplate
 {
     private const string TablePrefix = "table ";
 
-    private static readonly Dictionary<string, (int Min, Func<IReadOnlyList<object?>, object?> Run)> _functions = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, (int Min, Func<IReadOnlyList<object?>, object?> Run)> _functions = new(
+        StringComparer.Ordinal
+    )
     {
         ["json"] = (1, static a => TemplateValues.ToJson(a[0])),
         ["upper"] = (1, static a => TemplateValues.Format(a[0]).ToUpperInvariant()),
@@ -80,20 +82,25 @@ internal sealed partial class Template : GoTemplate
     /// <param name="columns">The headings of the columns that the command prints without a template.</param>
     /// <returns>The headings, separated by tabs.</returns>
     public string FormatHeadings(IReadOnlyList<string> columns) => Run(_text, describe: action =>
-    {
-        string field = Word().Matches(action).LastOrDefault(static w => w.Value is ['.' or '$', _, ..])?.Value.Split('.')[^1] ?? "";
-        return columns.FirstOrDefault(c => TableRow.IsColumn(c, field)) ?? field;
-    });
+        {
+            string field = Word().Matches(action).LastOrDefault(static w => w.Value is ['.' or '$', _, ..])?.Value.Split('.')[^1] ?? "";
+            return columns.FirstOrDefault(c => TableRow.IsColumn(c, field)) ?? field;
+        });
 
-    protected override object? Read(string word) => IsLeftOut ? null : word[0] switch
-    {
-        '"' => word[1..^1].Replace("\\\"", "\"", StringComparison.Ordinal).Replace("\\\\", "\\", StringComparison.Ordinal),
-        '`' => word[1..^1],
-        '.' or '$' => word.TrimStart('$').Split('.', StringSplitOptions.RemoveEmptyEntries).Aggregate(word[0] == '$' ? _root : Dot, TemplateValues.Get),
-        _ => long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
-            ? number
-            : throw Invalid($"'{word}' is not a value. Write a text in quotes, and a field with a dot before its name"),
-    };
+    protected override object? Read(string word) =>
+        IsLeftOut
+            ? null
+            : word[0] switch
+            {
+                '"' => word[1..^1].Replace("\\\"", "\"", StringComparison.Ordinal).Replace("\\\\", "\\", StringComparison.Ordinal),
+                '`' => word[1..^1],
+                '.' or '$' => word.TrimStart('$')
+                    .Split('.', StringSplitOptions.RemoveEmptyEntries)
+                    .Aggregate(word[0] == '$' ? _root : Dot, TemplateValues.Get),
+                _ => long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
+                    ? number
+                    : throw Invalid($"'{word}' is not a value. Write a text in quotes, and a field with a dot before its name"),
+            };
 
     protected override object? Invoke(string name, IReadOnlyList<object?> arguments)
     {
@@ -112,19 +119,29 @@ internal sealed partial class Template : GoTemplate
     protected override IEnumerable<object?> ElementsOf(object? value) => IsTrue(value) ? TemplateValues.ItemsOf(value) : [];
 
     // Spaces between words are optional here, as in {{-json.Name-}}.
-    protected override string Normalize(string action) => string.Join(' ', Word().Matches(action).Select(
-        word => word.Groups["other"].Success ? throw Invalid($"'{word}' is not expected in {{{{{action.Trim()}}}}}") : word.Value));
+    protected override string Normalize(string action) =>
+        string.Join(
+            ' ',
+            Word()
+                .Matches(action)
+                .Select(word =>
+                    word.Groups["other"].Success ? throw Invalid($"'{word}' is not expected in {{{{{action.Trim()}}}}}") : word.Value
+                )
+        );
 
     // An element that does not exist is not an error, because labels are often set on only some objects.
-    private static object? Find(object? container, object? key) => (container, key) switch
-    {
-        (IDictionary map, { } name) when map.Contains(name) => map[name],
-        (IList list, long at) when at >= 0 && at < list.Count => list[(int)at],
-        _ => null,
-    };
+    private static object? Find(object? container, object? key) =>
+        (container, key) switch
+        {
+            (IDictionary map, { } name) when map.Contains(name) => map[name],
+            (IList list, long at) when at >= 0 && at < list.Count => list[(int)at],
+            _ => null,
+        };
 
-    [GeneratedRegex("""
-        ^-|-\z|/\*.*\*/|"(?:[^"\\]|\\.)*"|`[^`]*`|\$?(?:\.\w*)+|[$|()]|-?\d+|[A-Za-z]\w*|(?<other>\S)
-        """)]
+    [GeneratedRegex(
+        """
+            ^-|-\z|/\*.*\*/|"(?:[^"\\]|\\.)*"|`[^`]*`|\$?(?:\.\w*)+|[$|()]|-?\d+|[A-Za-z]\w*|(?<other>\S)
+            """
+    )]
     private static partial Regex Word();
 }

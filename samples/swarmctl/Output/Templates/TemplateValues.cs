@@ -35,7 +35,8 @@ internal static class TemplateValues
                     : HasField(row.Source, name) ? Get(row.Source, name)
                     : throw Template.Invalid(
                         $"there is no field '{name}'. Possible columns: {string.Join(", ", row.Columns.Select(static c => c.Name))}. "
-                            + "--format json shows more fields");
+                            + "--format json shows more fields"
+                    );
             case Struct fields:
                 return FindKey(fields, name) is { } key
                     ? Unwrap(fields.Fields[key])
@@ -57,79 +58,85 @@ internal static class TemplateValues
     /// <summary>Formats a value for people.</summary>
     /// <param name="value">The value.</param>
     /// <returns>The text; empty if the value is not set.</returns>
-    public static string Format(object? value) => value switch
-    {
-        null => "",
-        string text => text,
-        bool flag => flag ? "true" : "false",
-        System.Enum name => Wire.Name(name),
-        ByteString data => data.ToStringUtf8(),
-        Timestamp time => Human.FormatTime(time),
-        Duration duration => GoDuration.Format(duration.OrDefault(TimeSpan.Zero)),
-        IDictionary map => "map[" + string.Join(' ', KeysOf(map).Select(k => $"{Format(k)}:{Format(map[k])}")) + "]",
-        IList => "[" + string.Join(' ', ItemsOf(value).Select(Format)) + "]",
-        IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
-        IMessage or TableRow => ToJson(value),
-        _ => value.ToString() ?? "",
-    };
+    public static string Format(object? value) =>
+        value switch
+        {
+            null => "",
+            string text => text,
+            bool flag => flag ? "true" : "false",
+            System.Enum name => Wire.Name(name),
+            ByteString data => data.ToStringUtf8(),
+            Timestamp time => Human.FormatTime(time),
+            Duration duration => GoDuration.Format(duration.OrDefault(TimeSpan.Zero)),
+            IDictionary map => "map[" + string.Join(' ', KeysOf(map).Select(k => $"{Format(k)}:{Format(map[k])}")) + "]",
+            IList => "[" + string.Join(' ', ItemsOf(value).Select(Format)) + "]",
+            IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),
+            IMessage or TableRow => ToJson(value),
+            _ => value.ToString() ?? "",
+        };
 
     /// <summary>Formats a value as JSON in one line.</summary>
     /// <param name="value">The value.</param>
     /// <returns>The JSON text.</returns>
-    public static string ToJson(object? value) => value switch
-    {
-        null => "null",
-        bool or long or int or uint or ulong or float or double => Format(value),
-        IMessage message => Json.FormatLine(message),
-        TableRow row => "{" + string.Join(',', row.Columns.Select(static c => $"{Quote(c.Name)}:{Quote(c.Value)}")) + "}",
-        IDictionary map => "{" + string.Join(',', KeysOf(map).Select(k => $"{Quote(Format(k))}:{ToJson(map[k])}")) + "}",
-        IList => "[" + string.Join(',', ItemsOf(value).Select(ToJson)) + "]",
-        _ => Quote(Format(value)),
-    };
+    public static string ToJson(object? value) =>
+        value switch
+        {
+            null => "null",
+            bool or long or int or uint or ulong or float or double => Format(value),
+            IMessage message => Json.FormatLine(message),
+            TableRow row => "{" + string.Join(',', row.Columns.Select(static c => $"{Quote(c.Name)}:{Quote(c.Value)}")) + "}",
+            IDictionary map => "{" + string.Join(',', KeysOf(map).Select(k => $"{Quote(Format(k))}:{ToJson(map[k])}")) + "}",
+            IList => "[" + string.Join(',', ItemsOf(value).Select(ToJson)) + "]",
+            _ => Quote(Format(value)),
+        };
 
     /// <summary>Gets whether a value is set: not empty, not false and not 0.</summary>
     /// <param name="value">The value.</param>
     /// <returns>True if it is set.</returns>
-    public static bool IsTrue(object? value) => value switch
-    {
-        IList list => list.Count > 0,
-        IDictionary map => map.Count > 0,
-        IMessage or TableRow => true,
-        _ => Format(value) is not ("" or "false" or "0"),
-    };
+    public static bool IsTrue(object? value) =>
+        value switch
+        {
+            IList list => list.Count > 0,
+            IDictionary map => map.Count > 0,
+            IMessage or TableRow => true,
+            _ => Format(value) is not ("" or "false" or "0"),
+        };
 
     /// <summary>Gets the elements of a list, or the values of a map, ordered by key.</summary>
     /// <param name="value">The list or map. Null for none.</param>
     /// <returns>The elements.</returns>
     /// <exception cref="SwarmException">The value is not a list or map.</exception>
-    public static IEnumerable<object?> ItemsOf(object? value) => value switch
-    {
-        null => [],
-        IDictionary map => KeysOf(map).Select(k => map[k]),
-        IList list => list.Cast<object?>().Select(Unwrap),
-        _ => throw Template.Invalid($"'{Format(value)}' is not a list"),
-    };
+    public static IEnumerable<object?> ItemsOf(object? value) =>
+        value switch
+        {
+            null => [],
+            IDictionary map => KeysOf(map).Select(k => map[k]),
+            IList list => list.Cast<object?>().Select(Unwrap),
+            _ => throw Template.Invalid($"'{Format(value)}' is not a list"),
+        };
 
-    private static bool HasField(IMessage? message, string name) => message switch
-    {
-        null => false,
-        Struct fields => FindKey(fields, name) is not null,
-        _ => TryGet(message.Descriptor, message, name, out _),
-    };
+    private static bool HasField(IMessage? message, string name) =>
+        message switch
+        {
+            null => false,
+            Struct fields => FindKey(fields, name) is not null,
+            _ => TryGet(message.Descriptor, message, name, out _),
+        };
 
     private static string? FindKey(Struct fields, string name) =>
         fields.Fields.Keys.FirstOrDefault(k => string.Equals(k, name, StringComparison.OrdinalIgnoreCase));
 
-    private static object? Unwrap(object? value) => (value as Value)?.KindCase switch
-    {
-        null => value,
-        Value.KindOneofCase.StringValue => ((Value)value!).StringValue,
-        Value.KindOneofCase.NumberValue => ((Value)value!).NumberValue,
-        Value.KindOneofCase.BoolValue => ((Value)value!).BoolValue,
-        Value.KindOneofCase.StructValue => ((Value)value!).StructValue,
-        Value.KindOneofCase.ListValue => ((Value)value!).ListValue.Values,
-        _ => null,
-    };
+    private static object? Unwrap(object? value) =>
+        (value as Value)?.KindCase switch
+        {
+            null => value,
+            Value.KindOneofCase.StringValue => ((Value)value!).StringValue,
+            Value.KindOneofCase.NumberValue => ((Value)value!).NumberValue,
+            Value.KindOneofCase.BoolValue => ((Value)value!).BoolValue,
+            Value.KindOneofCase.StructValue => ((Value)value!).StructValue,
+            Value.KindOneofCase.ListValue => ((Value)value!).ListValue.Values,
+            _ => null,
+        };
 
     private static IEnumerable<object> KeysOf(IDictionary map) => map.Keys.Cast<object>().OrderBy(Format, StringComparer.Ordinal);
 
@@ -143,8 +150,10 @@ internal static class TemplateValues
 
         foreach (string included in _included)
         {
-            if (Find(type, included) is { FieldType: FieldType.Message, IsRepeated: false } inner
-                && TryGet(inner.MessageType, Read(inner, message) as IMessage, name, out value))
+            if (
+                Find(type, included) is { FieldType: FieldType.Message, IsRepeated: false } inner
+                && TryGet(inner.MessageType, Read(inner, message) as IMessage, name, out value)
+            )
             {
                 return true;
             }

@@ -25,25 +25,36 @@ internal sealed class ContainerFlags
     private readonly Option<string[]> _security = Flag.Texts(
         "--security-opt",
         "Security options: no-new-privileges, seccomp=unconfined or seccomp=FILE, apparmor=PROFILE, label=type:TYPE",
-        "option");
+        "option"
+    );
 
     private readonly Option<string?> _credentialSpec = Flag.Text(
-        "--credential-spec", "Credentials of a managed service account on Windows: file://NAME, registry://KEY or config://NAME", "source");
+        "--credential-spec",
+        "Credentials of a managed service account on Windows: file://NAME, registry://KEY or config://NAME",
+        "source"
+    );
 
     private readonly Option<long?> _maxPids = Flag.Value(
         "--limit-pids",
         "Maximum number of processes in a container (0 for no limit)",
         "number",
-        static t => Parse.Number(t, 0, long.MaxValue));
+        static t => Parse.Number(t, 0, long.MaxValue)
+    );
 
     private readonly Option<long?> _oomScore = Flag.Value(
         "--oom-score-adj",
         "Change of the kernel's priority to kill the containers if memory is exhausted (-1000 to 1000)",
         "number",
-        static t => Parse.Number(t, -1000, 1000));
+        static t => Parse.Number(t, -1000, 1000)
+    );
 
     private readonly Option<string?> _isolation = Flag.OneOf(
-        "--isolation", "Isolation of containers on Windows: default, process or hyperv", "default", "process", "hyperv");
+        "--isolation",
+        "Isolation of containers on Windows: default, process or hyperv",
+        "default",
+        "process",
+        "hyperv"
+    );
 
     /// <summary>Gets the flags for the labels of the containers.</summary>
     public EditFlags Label { get; } = new(Flag.Pairs, "--container-label", "container labels", EditFlags.KeyOf);
@@ -56,9 +67,7 @@ internal sealed class ContainerFlags
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Option> All =>
-    [
-        .. Lists.Select(static l => l.Replace), _readOnly, _security, _credentialSpec, _maxPids, _oomScore, _isolation, .. Health.All,
-    ];
+        [.. Lists.Select(static l => l.Replace), _readOnly, _security, _credentialSpec, _maxPids, _oomScore, _isolation, .. Health.All];
 
     /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
     public IEnumerable<Option> Edits => [.. Lists.SelectMany(static l => l.Edits), RemoveMount];

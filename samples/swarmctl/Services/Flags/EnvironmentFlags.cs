@@ -14,7 +14,8 @@ internal sealed class EnvironmentFlags
         static (name, description) => Flag.Many<string>(name, description, "NAME=VALUE", static text => [Complete(text)]),
         "--env",
         "environment variables",
-        EditFlags.KeyOf);
+        EditFlags.KeyOf
+    );
 
     /// <summary>Gets the flag that replaces all variables.</summary>
     public Option<string[]> Replace => _variables.Replace;
@@ -23,8 +24,13 @@ internal sealed class EnvironmentFlags
     public IEnumerable<Option> Edits => _variables.Edits;
 
     /// <summary>Gets the flag that reads variables from files. Only <c>create</c> has it. Its values are the variables.</summary>
-    public Option<string[]> File { get; } = Flag.Many(
-        "--env-file", "File with environment variables, one NAME=VALUE in each line. The flag --env has priority", "path", ReadFile);
+    public Option<string[]> File { get; } =
+        Flag.Many(
+            "--env-file",
+            "File with environment variables, one NAME=VALUE in each line. The flag --env has priority",
+            "path",
+            ReadFile
+        );
 
     /// <summary>Changes variables as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -48,7 +54,8 @@ internal sealed class EnvironmentFlags
         {
             return
             [
-                .. System.IO.File.ReadLines(path)
+                .. System
+                    .IO.File.ReadLines(path)
                     .Select(static line => line.TrimStart())
                     .Where(static line => line.Length > 0 && line[0] != '#')
                     .Select(Complete)

@@ -9,7 +9,10 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class HealthFlags
 {
     private readonly Option<string?> _command = Flag.Text(
-        "--health-cmd", "Shell command that checks the health in the container (empty for the command of the image)", "command");
+        "--health-cmd",
+        "Shell command that checks the health in the container (empty for the command of the image)",
+        "command"
+    );
 
     private readonly Option<TimeSpan?> _interval = Flag.Duration("--health-interval", "Time between health checks");
 
@@ -19,13 +22,18 @@ internal sealed class HealthFlags
         "--health-retries",
         "Number of successive failures that make a container unhealthy",
         "number",
-        static t => Parse.Number(t, 0, int.MaxValue));
+        static t => Parse.Number(t, 0, int.MaxValue)
+    );
 
     private readonly Option<TimeSpan?> _startPeriod = Flag.Duration(
-        "--health-start-period", "Time after the start in which failures do not count");
+        "--health-start-period",
+        "Time after the start in which failures do not count"
+    );
 
     private readonly Option<TimeSpan?> _startInterval = Flag.Duration(
-        "--health-start-interval", "Time between health checks in the start period");
+        "--health-start-interval",
+        "Time between health checks in the start period"
+    );
 
     private readonly Option<bool> _disable = new("--no-healthcheck") { Description = "Disable the health check of the image" };
 
@@ -52,7 +60,8 @@ internal sealed class HealthFlags
                 result.GetValue(_timeout),
                 (int?)result.GetValue(_retries),
                 result.GetValue(_startPeriod),
-                result.GetValue(_startInterval));
+                result.GetValue(_startInterval)
+            );
             if (result.GetValue(_command) is "")
             {
                 builder.Change(static container => container.Healthcheck.Test.Clear());

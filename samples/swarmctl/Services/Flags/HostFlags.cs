@@ -14,12 +14,14 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class HostFlags
 {
     /// <summary>Gets the flags.</summary>
-    public EditFlags Hosts { get; } = new(
-        static (name, description) => Flag.Many(name, description, "host", static text => text.Split(',').Select(Parse)),
-        "--host",
-        "host names at the gateways (shop.example.com), or additional lines of the hosts file (NAME:ADDRESS)",
-        KeyOf,
-        "host");
+    public EditFlags Hosts { get; } =
+        new(
+            static (name, description) => Flag.Many(name, description, "host", static text => text.Split(',').Select(Parse)),
+            "--host",
+            "host names at the gateways (shop.example.com), or additional lines of the hosts file (NAME:ADDRESS)",
+            KeyOf,
+            "host"
+        );
 
     /// <summary>Gets whether a label of a service is a setting for gateways.</summary>
     /// <param name="label">The name of the label.</param>
@@ -37,7 +39,9 @@ internal sealed class HostFlags
         }
 
         MapField<string, string> labels = spec.Annotations.Labels;
-        string[] names = labels.GetValueOrDefault(GatewayLabels.Host, "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string[] names = labels
+            .GetValueOrDefault(GatewayLabels.Host, "")
+            .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         string[] before = [.. names, .. spec.Task.Container?.Hosts ?? []];
         RepeatedField<string> hosts = [.. before];
         Hosts.Apply(result, hosts);
@@ -50,7 +54,9 @@ internal sealed class HostFlags
         }
 
         Cli.Require(
-            spec.Task.Container is not null || !hosts.Any(IsLine), "--host NAME:ADDRESS works only for containers, but this service does not run containers");
+            spec.Task.Container is not null || !hosts.Any(IsLine),
+            "--host NAME:ADDRESS works only for containers, but this service does not run containers"
+        );
         if (spec.Task.Container is { } container)
         {
             SpecFlags.Replace(container.Hosts, hosts.Where(IsLine));
@@ -66,11 +72,15 @@ internal sealed class HostFlags
         }
     }
 
-    private static string Parse(string text) => text.Contains("://", StringComparison.Ordinal)
-        ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com")
+    private static string Parse(string text) =>
+        text.Contains("://", StringComparison.Ordinal)
+            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com")
         : text.Contains(':', StringComparison.Ordinal) ? TaskText.ParseHost(text)
         : text.Contains('.', StringComparison.Ordinal) && !IsLine(text) ? text
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a host name such as shop.example.com, or NAME:ADDRESS such as database:10.0.0.5");
+        : throw new SwarmException(
+            SwarmErrorCode.InvalidArgument,
+            "use a host name such as shop.example.com, or NAME:ADDRESS such as database:10.0.0.5"
+        );
 
     // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
     private static bool IsLine(string host) => host.Any(char.IsWhiteSpace);

@@ -15,14 +15,18 @@ internal static class ImageArguments
     /// <summary>Creates the arguments for the help.</summary>
     /// <returns>The arguments.</returns>
     public static IEnumerable<Symbol> Create() =>
-    [
-        new Argument<string?>(Name) { Description = "Container image, the same as --image. For a process: its program", Arity = ArgumentArity.ZeroOrOne },
-        new Argument<string[]>("argument")
-        {
-            Description = "Arguments for the container or the program, the same as --args. They follow all flags",
-            Arity = ArgumentArity.ZeroOrMore,
-        },
-    ];
+        [
+            new Argument<string?>(Name)
+            {
+                Description = "Container image, the same as --image. For a process: its program",
+                Arity = ArgumentArity.ZeroOrOne,
+            },
+            new Argument<string[]>("argument")
+            {
+                Description = "Arguments for the container or the program, the same as --args. They follow all flags",
+                Arity = ArgumentArity.ZeroOrMore,
+            },
+        ];
 
     /// <summary>Converts the arguments of a command line to flags.</summary>
     /// <param name="root">The root command.</param>
@@ -49,8 +53,11 @@ internal static class ImageArguments
     private static string GetFlag(string[] flags)
     {
         int runtime = Array.LastIndexOf(flags, "--runtime");
-        bool isProcess = flags.Contains("--runtime=process") || (runtime >= 0 && runtime + 1 < flags.Length && flags[runtime + 1] == "process");
+        bool isProcess =
+            flags.Contains("--runtime=process") || (runtime >= 0 && runtime + 1 < flags.Length && flags[runtime + 1] == "process");
         bool hasCommand = Array.Exists(flags, static f => f == "--command" || f.StartsWith("--command=", StringComparison.Ordinal));
-        return !isProcess ? "--image" : hasCommand ? "--args" : "--command";
+        return !isProcess ? "--image"
+            : hasCommand ? "--args"
+            : "--command";
     }
 }

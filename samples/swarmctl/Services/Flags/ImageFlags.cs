@@ -47,7 +47,9 @@ internal sealed class ImageFlags
             return static _ => { };
         }
 
-        RegistryCredentials? credentials = run.Get(_withAuth) ? await DockerCredentials.FindAsync(image, cancellationToken: run.Cancellation) : null;
+        RegistryCredentials? credentials = run.Get(_withAuth)
+            ? await DockerCredentials.FindAsync(image, cancellationToken: run.Cancellation)
+            : null;
         ResolvedImage? resolved = isNew && !run.Get(_noResolve) ? await ResolveAsync(run, image, credentials) : null;
         return spec =>
         {
@@ -82,7 +84,8 @@ internal sealed class ImageFlags
         catch (SwarmException e) when (e.Code != SwarmErrorCode.InvalidArgument)
         {
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: {e.Message}. Each node pulls {image} itself, so different nodes can run different versions.");
+                $"Warning: {e.Message}. Each node pulls {image} itself, so different nodes can run different versions."
+            );
             return null;
         }
     }

@@ -10,25 +10,36 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class JobFlags
 {
     private readonly Option<ulong?> _maxConcurrent = Flag.Number(
-        "--max-concurrent", "Maximum number of tasks of a replicated job at the same time (default: all, 0 for no limit)");
+        "--max-concurrent",
+        "Maximum number of tasks of a replicated job at the same time (default: all, 0 for no limit)"
+    );
 
     private readonly Option<string?> _cron = Flag.Text(
-        "--cron", "Times at which a job runs, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule", "expression");
+        "--cron",
+        "Times at which a job runs, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule",
+        "expression"
+    );
 
     private readonly Option<string?> _timeZone = Flag.Text(
-        "--cron-time-zone", "Time zone of --cron, such as Europe/Vienna (default UTC)", "zone");
+        "--cron-time-zone",
+        "Time zone of --cron, such as Europe/Vienna (default UTC)",
+        "zone"
+    );
 
     private readonly Option<string?> _overlap = Flag.OneOf(
         "--cron-overlap",
         "If the previous run has not ended: skip the new run (default), wait, or replace the previous run",
         "skip",
         "wait",
-        "replace");
+        "replace"
+    );
 
     private readonly Option<TimeSpan?> _deadline = Flag.Duration("--cron-deadline", "How much too late a run can start (default 5m0s)");
 
     private readonly Option<ulong?> _history = Flag.Number(
-        "--job-history", "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)");
+        "--job-history",
+        "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> All => [_maxConcurrent, _cron, _timeZone, _overlap, _deadline, _history];
@@ -81,6 +92,7 @@ internal sealed class JobFlags
             expression!,
             result.GetValue(_timeZone) ?? before?.TimeZone.Id,
             result.GetWord<JobOverlap>(_overlap) ?? before?.Overlap ?? JobOverlap.Skip,
-            result.GetValue(_deadline) ?? before?.Deadline);
+            result.GetValue(_deadline) ?? before?.Deadline
+        );
     }
 }

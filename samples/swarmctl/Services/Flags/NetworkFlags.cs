@@ -12,10 +12,15 @@ internal sealed class NetworkFlags
         "--network",
         "Networks to attach to: NAME, or NAME,alias=ALIAS; host for the network of the node",
         "network",
-        NetworkText.Parse);
+        NetworkText.Parse
+    );
 
     private readonly Option<NetworkAttachmentConfig[]> _add = Flag.Many(
-        "--network-add", "Add or change a network", "network", NetworkText.Parse);
+        "--network-add",
+        "Add or change a network",
+        "network",
+        NetworkText.Parse
+    );
 
     private readonly Option<string[]> _remove = Flag.List("--network-rm", "Remove a network", "network");
 

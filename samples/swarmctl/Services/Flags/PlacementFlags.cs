@@ -14,38 +14,53 @@ internal sealed class PlacementFlags
         "--placement-pref",
         "Spread tasks evenly over the values of a label, such as spread=node.labels.zone; repeat the flag to spread within each value",
         "preference",
-        static text => [TaskText.ParsePreference(text)]);
+        static text => [TaskText.ParsePreference(text)]
+    );
 
     private readonly Option<PlacementPreference[]> _addedPreference = Flag.Many<PlacementPreference>(
-        "--placement-pref-add", "Add a placement preference after the existing ones", "preference", static text => [TaskText.ParsePreference(text)]);
+        "--placement-pref-add",
+        "Add a placement preference after the existing ones",
+        "preference",
+        static text => [TaskText.ParsePreference(text)]
+    );
 
     private readonly Option<PlacementPreference[]> _removedPreference = Flag.Many<PlacementPreference>(
-        "--placement-pref-rm", "Remove a placement preference", "preference", static text => [TaskText.ParsePreference(text)]);
+        "--placement-pref-rm",
+        "Remove a placement preference",
+        "preference",
+        static text => [TaskText.ParsePreference(text)]
+    );
 
     private readonly Option<ulong?> _maxPerNode = Flag.Number(
-        "--replicas-max-per-node", "Maximum number of replicas on one node (0 for no limit)");
+        "--replicas-max-per-node",
+        "Maximum number of replicas on one node (0 for no limit)"
+    );
 
     private readonly Option<string?> _strategy = Flag.OneOf(
         "--placement-strategy",
         "spread (default): use all nodes evenly; binpack: fill a node before the next",
         PlacementLabels.Spread,
-        PlacementLabels.BinPack);
+        PlacementLabels.BinPack
+    );
 
     private readonly Option<string?> _rebalance = Flag.OneOf(
         "--rebalance",
         "Whether 'service rebalance' may move running tasks: auto (default): if they use no files of their nodes; never; always",
         "auto",
         RebalanceLabels.Never,
-        RebalanceLabels.Always);
+        RebalanceLabels.Always
+    );
 
     /// <summary>Gets the flags for constraints.</summary>
-    public EditFlags Constraint { get; } = new(
-        // Neither the key nor the value of a constraint can contain a comma.
-        static (name, description) => Flag.List(name, description + ", such as node.role==worker", "expression"),
-        "--constraint",
-        "placement constraints",
-        static expression => expression,
-        "expression");
+    public EditFlags Constraint { get; } =
+        new(
+            // Neither the key nor the value of a constraint can contain a comma.
+            static (name, description) => Flag.List(name, description + ", such as node.role==worker", "expression"),
+            "--constraint",
+            "placement constraints",
+            static expression => expression,
+            "expression"
+        );
 
     /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
     public IEnumerable<Option> Edits => [.. Constraint.Edits, _addedPreference, _removedPreference];
@@ -73,7 +88,9 @@ internal sealed class PlacementFlags
         if (result.IsSet(_preference))
         {
             SpecFlags.Replace(
-                (spec.Placement ??= new Placement()).Preferences, result.GetValue(_preference)!.Select(static p => p.Clone()));
+                (spec.Placement ??= new Placement()).Preferences,
+                result.GetValue(_preference)!.Select(static p => p.Clone())
+            );
         }
 
         if (result.IsSet(_addedPreference) || result.IsSet(_removedPreference))

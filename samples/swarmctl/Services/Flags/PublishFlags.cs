@@ -19,20 +19,25 @@ internal sealed class PublishFlags
         "--ports",
         "Published ports, such as target=80,published=8080,mode=host; or NAME:TARGET[/PROTOCOL][:PUBLISHED], such as web:80/tcp:8080",
         "port",
-        PortText.ParseAll);
+        PortText.ParseAll
+    );
 
     private readonly Option<PortPublication[]> _publish = Create("--publish", "Published ports: " + Format, "-p");
 
     private readonly Option<PortPublication[]> _add = Create("--publish-add", "Add a published port, or change its options", "--port-add");
 
     private readonly Option<PortPublication[]> _remove = Create(
-        "--publish-rm", "Remove a published port by its target port, such as 80 or 53/udp", "--port-rm");
+        "--publish-rm",
+        "Remove a published port by its target port, such as 80 or 53/udp",
+        "--port-rm"
+    );
 
     private readonly Option<string?> _mode = Flag.OneOf(
         "--endpoint-mode",
         "Addresses for the name of the service: vip (default, one virtual address) or dnsrr (all tasks)",
         "vip",
-        "dnsrr");
+        "dnsrr"
+    );
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_ports, _publish, _mode];
@@ -67,7 +72,8 @@ internal sealed class PublishFlags
             Cli.Require(
                 PortPublication.Remove(spec, removed.Port.TargetPort, removed.Port.Protocol),
                 $"the service does not publish port {Describe(removed.Port)} of its tasks. Published ports of its tasks: "
-                + (existing.Length > 0 ? existing : "none"));
+                    + (existing.Length > 0 ? existing : "none")
+            );
         }
 
         foreach (PortPublication added in result.GetValue(_add) ?? [])
@@ -80,7 +86,8 @@ internal sealed class PublishFlags
         bool isProcess = spec.Task.Generic is { Kind: RuntimeNames.Process };
         Cli.Require(
             !isProcess || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PublishMode.Host) != true,
-            "a process opens its own ports on its node: mode=host works only for containers");
+            "a process opens its own ports on its node: mode=host works only for containers"
+        );
     }
 
     private static Option<PortPublication[]> Create(string name, string description, string alias) =>
@@ -91,14 +98,19 @@ internal sealed class PublishFlags
     // Docker also rejects this. Otherwise clients would reach another port of the tasks, because of a typing error.
     private static void RequireFree(ServiceSpec spec, PortConfig added)
     {
-        PortConfig? other = added.PublishedPort == 0 ? null : spec.Endpoint?.Ports.FirstOrDefault(
-            p => p.PublishedPort == added.PublishedPort && p.Protocol == added.Protocol && p.TargetPort != added.TargetPort);
+        PortConfig? other =
+            added.PublishedPort == 0
+                ? null
+                : spec.Endpoint?.Ports.FirstOrDefault(p =>
+                    p.PublishedPort == added.PublishedPort && p.Protocol == added.Protocol && p.TargetPort != added.TargetPort
+                );
         if (other is not null)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"port {other.PublishedPort} already leads to port {Describe(other)} of the tasks. "
-                + $"To replace this, add --publish-rm {Describe(other)}");
+                    + $"To replace this, add --publish-rm {Describe(other)}"
+            );
         }
     }
 

@@ -12,29 +12,46 @@ internal sealed class ResourceFlags
     private readonly Option<long?> _cpuLimit = Flag.Value("--cpu-limit", "CPU cores limit, such as 0.5", "cores", SpecText.ParseCpus);
 
     private readonly Option<long?> _cpuReservation = Flag.Value(
-        "--cpu-reservation", "CPU cores reservation, such as 0.5", "cores", SpecText.ParseCpus);
+        "--cpu-reservation",
+        "CPU cores reservation, such as 0.5",
+        "cores",
+        SpecText.ParseCpus
+    );
 
     private readonly Option<long?> _memoryLimit = Flag.Value("--memory-limit", "Memory limit, such as 512m", "bytes", SpecText.ParseBytes);
 
     private readonly Option<long?> _memoryReservation = Flag.Value(
-        "--memory-reservation", "Memory reservation, such as 512m", "bytes", SpecText.ParseBytes);
+        "--memory-reservation",
+        "Memory reservation, such as 512m",
+        "bytes",
+        SpecText.ParseBytes
+    );
 
     private readonly Option<GenericResource[]> _generic = Generic(
-        "--generic-resources", "Generic resources reservation, such as gpu=2,ssd=1");
+        "--generic-resources",
+        "Generic resources reservation, such as gpu=2,ssd=1"
+    );
 
     private readonly Option<GenericResource[]> _addedGeneric = Generic(
-        "--generic-resource-add", "Add or change reserved generic resources, such as gpu=2");
+        "--generic-resource-add",
+        "Add or change reserved generic resources, such as gpu=2"
+    );
 
     private readonly Option<string[]> _removedGeneric = Flag.Texts("--generic-resource-rm", "Remove reserved generic resources", "name");
 
     private readonly Option<long?> _swap = Flag.Value(
-        "--memory-swap", "Swap in addition to the memory limit, such as 512m (-1 for no limit)", "bytes", ReadSwap);
+        "--memory-swap",
+        "Swap in addition to the memory limit, such as 512m (-1 for no limit)",
+        "bytes",
+        ReadSwap
+    );
 
     private readonly Option<long?> _swappiness = Flag.Value(
         "--memory-swappiness",
         "How much the kernel swaps the memory of the containers (0 to 100)",
         "number",
-        static t => Parse.Number(t, 0, 100));
+        static t => Parse.Number(t, 0, 100)
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Option> All => [_cpuLimit, _cpuReservation, _memoryLimit, _memoryReservation, _generic, .. ContainerOnly];
@@ -79,12 +96,19 @@ internal sealed class ResourceFlags
         if (result.IsSet(_generic))
         {
             SpecFlags.Replace(
-                (resources.Reservations ??= new Resources()).Generic, result.GetValue(_generic)!.Select(static g => g.Clone()));
+                (resources.Reservations ??= new Resources()).Generic,
+                result.GetValue(_generic)!.Select(static g => g.Clone())
+            );
         }
 
         if (result.GetValue(_addedGeneric) is { Length: > 0 } || result.GetValue(_removedGeneric) is { Length: > 0 })
         {
-            SpecFlags.Edit((resources.Reservations ??= new Resources()).Generic, result.GetValue(_removedGeneric), result.GetValue(_addedGeneric), KindOf);
+            SpecFlags.Edit(
+                (resources.Reservations ??= new Resources()).Generic,
+                result.GetValue(_removedGeneric),
+                result.GetValue(_addedGeneric),
+                KindOf
+            );
         }
 
         resources.SwapBytes = result.GetValue(_swap) ?? resources.SwapBytes;

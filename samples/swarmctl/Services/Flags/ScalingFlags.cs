@@ -19,15 +19,25 @@ internal sealed class ScalingFlags
         "--replicas",
         "Number of replicas, or of tasks that must complete in a replicated job (default 1). With MIN..MAX, the service scales by itself",
         "number",
-        ParseReplicas);
+        ParseReplicas
+    );
 
     private readonly Option<string[]> _on = Flag.Texts(
-        "--scale-on", "Load that each task should have: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)", "target");
+        "--scale-on",
+        "Load that each task should have: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)",
+        "target"
+    );
 
-    private readonly Option<TimeSpan?> _window = Flag.Duration("--scale-window", "Time with less load before the service scales down (default 5m)");
+    private readonly Option<TimeSpan?> _window = Flag.Duration(
+        "--scale-window",
+        "Time with less load before the service scales down (default 5m)"
+    );
 
     private readonly Option<string?> _page = Flag.Text(
-        "--scale-metrics-page", "Page in Prometheus's format: :PORT/PATH in each task, or a URL with the totals of the service", "address");
+        "--scale-metrics-page",
+        "Page in Prometheus's format: :PORT/PATH in each task, or a URL with the totals of the service",
+        "address"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> All => [_replicas, _on, _window, _page];
@@ -37,7 +47,9 @@ internal sealed class ScalingFlags
 
     /// <summary>Describes how a service scales, for example "2..20 replicas on cpu=70%". Empty if it does not.</summary>
     public static string Describe(ServiceSpec? spec) =>
-        FindRange(spec) is { } range ? $"{range} replicas on {spec!.Annotations.Labels.GetValueOrDefault(LabelPrefix + "on", "cpu=80%")}" : "";
+        FindRange(spec) is { } range
+            ? $"{range} replicas on {spec!.Annotations.Labels.GetValueOrDefault(LabelPrefix + "on", "cpu=80%")}"
+            : "";
 
     /// <summary>Gets the number of replicas of a new service. The managers raise it to the minimum of a range.</summary>
     public ulong GetFirstNumber(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
@@ -54,7 +66,10 @@ internal sealed class ScalingFlags
             }
             else
             {
-                Cli.Require(ServiceSpecMapper.TrySetReplicas(spec, min), "--replicas can only be specified in --mode replicated or replicated-job");
+                Cli.Require(
+                    ServiceSpecMapper.TrySetReplicas(spec, min),
+                    "--replicas can only be specified in --mode replicated or replicated-job"
+                );
             }
         }
 
@@ -79,7 +94,10 @@ internal sealed class ScalingFlags
     private static (ulong Min, ulong? Max) ParseReplicas(string text)
     {
         ulong?[] numbers =
-            [.. text.Split("..").Select(static n => ulong.TryParse(n, NumberStyles.None, CultureInfo.InvariantCulture, out ulong v) ? v : (ulong?)null)];
+        [
+            .. text.Split("..")
+                .Select(static n => ulong.TryParse(n, NumberStyles.None, CultureInfo.InvariantCulture, out ulong v) ? v : (ulong?)null),
+        ];
         Cli.Require(numbers.Length <= 2 && !numbers.Contains(null), "use a number such as 3, or a range such as 2..20");
         return (numbers[0].GetValueOrDefault(), numbers.ElementAtOrDefault(1));
     }

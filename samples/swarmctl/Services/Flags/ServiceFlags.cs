@@ -12,27 +12,37 @@ internal sealed class ServiceFlags
 {
     public Option<string?> Name { get; } = Flag.Text("--name", "Service name", "name");
 
-    public Option<string?> Mode { get; } = Flag.OneOf(
-        "--mode",
-        "replicated (default), global, or a job whose tasks run until they complete: replicated-job or global-job",
-        "replicated",
-        "global",
-        "replicated-job",
-        "global-job");
+    public Option<string?> Mode { get; } =
+        Flag.OneOf(
+            "--mode",
+            "replicated (default), global, or a job whose tasks run until they complete: replicated-job or global-job",
+            "replicated",
+            "global",
+            "replicated-job",
+            "global-job"
+        );
 
-    public Option<string?> Runtime { get; } = Flag.OneOf(
-        "--runtime", "How tasks run: container (default) or process", "container", "process");
+    public Option<string?> Runtime { get; } =
+        Flag.OneOf("--runtime", "How tasks run: container (default) or process", "container", "process");
 
     public Option<string?> Image { get; } = Flag.Text("--image", "Container image", "image");
 
-    public Option<string[]> Command { get; } = Flag.Texts(
-        "--command", "Program to run; for a container, it replaces the entrypoint of the image; repeat the flag for each word", "word");
+    public Option<string[]> Command { get; } =
+        Flag.Texts(
+            "--command",
+            "Program to run; for a container, it replaces the entrypoint of the image; repeat the flag for each word",
+            "word"
+        );
 
-    public Option<string[]> Entrypoint { get; } = Flag.Many<string>(
-        "--entrypoint", "The same as --command, but all words are one value, such as \"sh -c\"", "command", SpecText.SplitWords);
+    public Option<string[]> Entrypoint { get; } =
+        Flag.Many<string>(
+            "--entrypoint",
+            "The same as --command, but all words are one value, such as \"sh -c\"",
+            "command",
+            SpecText.SplitWords
+        );
 
-    public Option<string[]> Args { get; } = Flag.Texts(
-        "--args", "Argument of the program; repeat the flag for each argument", "argument");
+    public Option<string[]> Args { get; } = Flag.Texts("--args", "Argument of the program; repeat the flag for each argument", "argument");
 
     public EnvironmentFlags Env { get; } = new();
 
@@ -42,14 +52,14 @@ internal sealed class ServiceFlags
 
     public Option<string?> StopSignal { get; } = Flag.Text("--stop-signal", "Signal that stops a task (default SIGTERM)", "signal");
 
-    public Option<TimeSpan?> StopGracePeriod { get; } = Flag.Duration(
-        "--stop-grace-period", "Time between the stop signal and the kill signal (default 10s)");
+    public Option<TimeSpan?> StopGracePeriod { get; } =
+        Flag.Duration("--stop-grace-period", "Time between the stop signal and the kill signal (default 10s)");
 
-    public Option<TimeSpan?> StopDelay { get; } = Flag.Duration(
-        "--stop-delay", "Time between the decision to stop a task and its stop signal (default 0s)");
+    public Option<TimeSpan?> StopDelay { get; } =
+        Flag.Duration("--stop-delay", "Time between the decision to stop a task and its stop signal (default 0s)");
 
-    public Option<bool?> RunningWhenListening { get; } = new(
-        "--running-when-listening") { Description = "Keep a process STARTING until it has reported a port" };
+    public Option<bool?> RunningWhenListening { get; } =
+        new("--running-when-listening") { Description = "Keep a process STARTING until it has reported a port" };
 
     public EditFlags Label { get; } = new(Flag.Pairs, "--label", "service labels", EditFlags.KeyOf);
 
@@ -74,23 +84,23 @@ internal sealed class ServiceFlags
     /// <summary>Gets the flags for host names.</summary>
     public HostFlags Host { get; } = new();
 
-    public Option<string?> RestartCondition { get; } = Flag.OneOf(
-        "--restart-condition", "When to restart: any (default), on-failure or none", "any", "on-failure", "none");
+    public Option<string?> RestartCondition { get; } =
+        Flag.OneOf("--restart-condition", "When to restart: any (default), on-failure or none", "any", "on-failure", "none");
 
     public Option<TimeSpan?> RestartDelay { get; } = Flag.Duration("--restart-delay", "Delay between restarts (default 5s)");
 
-    public Option<ulong?> RestartMaxAttempts { get; } = Flag.Number(
-        "--restart-max-attempts", "Maximum number of restarts (0 for no limit)");
+    public Option<ulong?> RestartMaxAttempts { get; } =
+        Flag.Number("--restart-max-attempts", "Maximum number of restarts (0 for no limit)");
 
-    public Option<TimeSpan?> RestartWindow { get; } = Flag.Duration(
-        "--restart-window", "Time window for the number of restarts (0s for all time)");
+    public Option<TimeSpan?> RestartWindow { get; } =
+        Flag.Duration("--restart-window", "Time window for the number of restarts (0s for all time)");
 
     public UpdateFlags Update { get; } = new("update");
 
     public UpdateFlags Rollback { get; } = new("rollback");
 
-    public Option<string[]> ClusterVolume { get; } = Flag.Texts(
-        "--cluster-volume", "Cluster volumes of processes: NAME or group:NAME. Containers use --mount type=cluster", "volume");
+    public Option<string[]> ClusterVolume { get; } =
+        Flag.Texts("--cluster-volume", "Cluster volumes of processes: NAME or group:NAME. Containers use --mount type=cluster", "volume");
 
     public Option<FileReference[]> Secret { get; } = Files("--secret", "Existing secrets", "secret");
 
@@ -110,8 +120,8 @@ internal sealed class ServiceFlags
 
     public Option<string?> Hostname { get; } = Flag.Text("--hostname", "Hostname of the containers", "name");
 
-    public Option<bool?> Init { get; } = new(
-        "--init") { Description = "Run an init process in the containers, which forwards signals and reaps processes" };
+    public Option<bool?> Init { get; } =
+        new("--init") { Description = "Run an init process in the containers, which forwards signals and reaps processes" };
 
     public Option<bool?> Tty { get; } = new("--tty", "-t") { Description = "Allocate a terminal" };
 
@@ -123,20 +133,24 @@ internal sealed class ServiceFlags
 
     public Option<string[]> RemoveUlimit { get; } = Flag.Texts("--ulimit-rm", "Remove limits", "name");
 
-    public Option<Mount[]> Bind { get; } = Flag.Many<Mount>(
-        "--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Bind, text)]);
+    public Option<Mount[]> Bind { get; } =
+        Flag.Many<Mount>("--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Bind, text)]);
 
-    public Option<Mount[]> Volume { get; } = Flag.Many<Mount>(
-        "--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Volume, text)]);
+    public Option<Mount[]> Volume { get; } =
+        Flag.Many<Mount>("--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Volume, text)]);
 
-    public Option<Mount[]> Npipe { get; } = Flag.Many<Mount>(
-        "--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [MountText.Parse(MountType.Npipe, text)]);
+    public Option<Mount[]> Npipe { get; } =
+        Flag.Many<Mount>("--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [MountText.Parse(MountType.Npipe, text)]);
 
-    public Option<Mount[]> Tmpfs { get; } = Flag.Many<Mount>(
-        "--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text => [MountText.ParseTmpfs(text)]);
+    public Option<Mount[]> Tmpfs { get; } =
+        Flag.Many<Mount>("--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text =>
+            [MountText.ParseTmpfs(text)]
+        );
 
-    public Option<Mount[]> Mount { get; } = Flag.Many<Mount>(
-        "--mount", "Mounts with all options: type=volume,source=data,target=/data", "mount", static text => [MountText.Parse(text)]);
+    public Option<Mount[]> Mount { get; } =
+        Flag.Many<Mount>("--mount", "Mounts with all options: type=volume,source=data,target=/data", "mount", static text =>
+            [MountText.Parse(text)]
+        );
 
     public VersionFlags Versions { get; } = new();
 
@@ -148,34 +162,108 @@ internal sealed class ServiceFlags
 
     /// <summary>Gets the flags that only containers support.</summary>
     public IReadOnlyList<Option> ContainerOnly =>
-    [
-        Entrypoint, Hostname, Init, Tty, OpenStdin, Ulimit, AddUlimit, RemoveUlimit, Bind, Volume, Npipe, Tmpfs, Mount, AddCapability,
-        RemoveCapability, .. Container.All, .. Container.Edits, .. Resources.ContainerOnly,
-    ];
+        [
+            Entrypoint,
+            Hostname,
+            Init,
+            Tty,
+            OpenStdin,
+            Ulimit,
+            AddUlimit,
+            RemoveUlimit,
+            Bind,
+            Volume,
+            Npipe,
+            Tmpfs,
+            Mount,
+            AddCapability,
+            RemoveCapability,
+            .. Container.All,
+            .. Container.Edits,
+            .. Resources.ContainerOnly,
+        ];
 
     /// <summary>Gets the flags of <c>service create</c>.</summary>
     public IEnumerable<Symbol> ForCreate => [Mode, Runtime, Secret, Config, AddCapability, RemoveCapability, Env.File, .. Common];
 
     /// <summary>Gets the flags of <c>service update</c>.</summary>
     public IEnumerable<Symbol> ForUpdate =>
-    [
-        Force, AddSecret, RemoveSecret, AddConfig, RemoveConfig, AddCapability, RemoveCapability, .. Common,
-        .. Env.Edits, .. Label.Edits, .. Placement.Edits, .. Resources.Edits, .. Container.Edits, AddUlimit, RemoveUlimit,
-        .. Network.Edits, .. Publish.Edits, .. Host.Hosts.Edits,
-    ];
+        [
+            Force,
+            AddSecret,
+            RemoveSecret,
+            AddConfig,
+            RemoveConfig,
+            AddCapability,
+            RemoveCapability,
+            .. Common,
+            .. Env.Edits,
+            .. Label.Edits,
+            .. Placement.Edits,
+            .. Resources.Edits,
+            .. Container.Edits,
+            AddUlimit,
+            RemoveUlimit,
+            .. Network.Edits,
+            .. Publish.Edits,
+            .. Host.Hosts.Edits,
+        ];
 
     private IEnumerable<Symbol> Common =>
-    [
-        Name, Image, Command, Entrypoint, Args, Env.Replace, Dir, User, StopSignal, StopGracePeriod, Label.Replace, .. Scaling.All,
-        StopDelay, RunningWhenListening, ClusterVolume, .. Versions.All,
-        .. Placement.All, .. Resources.All, LogDriver, LogOpt, .. Network.All, .. Publish.All, Host.Hosts.Replace,
-        RestartCondition, RestartDelay, RestartMaxAttempts, RestartWindow, .. Start.All, .. Job.All, .. Update.All, .. Rollback.All,
-        Hostname, Init, Tty, OpenStdin, Ulimit, Bind, Volume, Npipe, Tmpfs, Mount, .. Container.All, .. Registry.All,
-    ];
+        [
+            Name,
+            Image,
+            Command,
+            Entrypoint,
+            Args,
+            Env.Replace,
+            Dir,
+            User,
+            StopSignal,
+            StopGracePeriod,
+            Label.Replace,
+            .. Scaling.All,
+            StopDelay,
+            RunningWhenListening,
+            ClusterVolume,
+            .. Versions.All,
+            .. Placement.All,
+            .. Resources.All,
+            LogDriver,
+            LogOpt,
+            .. Network.All,
+            .. Publish.All,
+            Host.Hosts.Replace,
+            RestartCondition,
+            RestartDelay,
+            RestartMaxAttempts,
+            RestartWindow,
+            .. Start.All,
+            .. Job.All,
+            .. Update.All,
+            .. Rollback.All,
+            Hostname,
+            Init,
+            Tty,
+            OpenStdin,
+            Ulimit,
+            Bind,
+            Volume,
+            Npipe,
+            Tmpfs,
+            Mount,
+            .. Container.All,
+            .. Registry.All,
+        ];
 
     private static Option<ContainerSpec.Types.Ulimit[]> Limits(string name, string description) =>
         Flag.Many(name, description + ": NAME=SOFT[:HARD]", "limit", static text => text.Split(',').Select(TaskText.ParseUlimit));
 
-    private static Option<FileReference[]> Files(string name, string description, string valueName) => Flag.Many(
-        name, description + ": NAME[:TARGET], or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440", valueName, FileReference.ParseAll);
+    private static Option<FileReference[]> Files(string name, string description, string valueName) =>
+        Flag.Many(
+            name,
+            description + ": NAME[:TARGET], or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440",
+            valueName,
+            FileReference.ParseAll
+        );
 }

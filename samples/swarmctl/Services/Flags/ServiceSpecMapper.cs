@@ -34,7 +34,8 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         Cli.Require(!(process && result.IsSet(flags.Image)), "use --image or --runtime process, not both");
         Cli.Require(
             result.GetValue(flags.Name) is { Length: > 0 } && (image || process),
-            "--name and --image are mandatory (for processes: --name, --runtime process and --command)");
+            "--name and --image are mandatory (for processes: --name, --runtime process and --command)"
+        );
         Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process needs --command");
         var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
         new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetFirstNumber(result));
@@ -70,7 +71,11 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 
         flags.Start.Apply(result, spec);
         flags.Versions.Apply(
-            result, spec.Annotations, result.GetValue(flags.RemoveSecret) ?? [], result.GetValue(flags.RemoveConfig) ?? []);
+            result,
+            spec.Annotations,
+            result.GetValue(flags.RemoveSecret) ?? [],
+            result.GetValue(flags.RemoveConfig) ?? []
+        );
         flags.Scaling.Apply(result, spec);
         flags.Job.Apply(result, spec);
         new WorkMapper(flags, result, RemovedIds).Apply(spec);
@@ -101,8 +106,13 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     private void Labels(Annotations annotations)
     {
         KeyValuePair<string, string>[] settings =
-            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)
-                || l.Key.StartsWith(ScalingFlags.LabelPrefix, StringComparison.Ordinal) || HostFlags.IsSetting(l.Key))];
+        [
+            .. annotations.Labels.Where(static l =>
+                l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)
+                || l.Key.StartsWith(ScalingFlags.LabelPrefix, StringComparison.Ordinal)
+                || HostFlags.IsSetting(l.Key)
+            ),
+        ];
         flags.Label.Apply(result, annotations.Labels);
         foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])
         {
@@ -128,7 +138,12 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         if (Array.Exists<Option>([flags.RestartCondition, flags.RestartDelay, flags.RestartMaxAttempts, flags.RestartWindow], result.IsSet))
         {
             Condition? condition = result.GetWord<Condition>(flags.RestartCondition);
-            builder.Restart(condition, result.GetValue(flags.RestartDelay), result.GetValue(flags.RestartMaxAttempts), result.GetValue(flags.RestartWindow));
+            builder.Restart(
+                condition,
+                result.GetValue(flags.RestartDelay),
+                result.GetValue(flags.RestartMaxAttempts),
+                result.GetValue(flags.RestartWindow)
+            );
         }
     }
 }

@@ -10,10 +10,15 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class StartFlags
 {
     private readonly Option<string[]> _startAfter = Flag.List(
-        "--start-after", "Start the tasks after these services are healthy, or after these jobs have completed", "service");
+        "--start-after",
+        "Start the tasks after these services are healthy, or after these jobs have completed",
+        "service"
+    );
 
     private readonly Option<TimeSpan?> _maxDelay = Flag.Duration(
-        "--restart-max-delay", "Double the delay with each restart, up to this maximum (default 0s: the delay does not grow)");
+        "--restart-max-delay",
+        "Double the delay with each restart, up to this maximum (default 0s: the delay does not grow)"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> All => [_startAfter, _maxDelay];

@@ -11,27 +11,43 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class UpdateFlags(string prefix)
 {
     private readonly Option<ulong?> _parallelism = Flag.Number(
-        $"--{prefix}-parallelism", $"Number of tasks that {WithArticle(prefix)} replaces at the same time (0 for all; default 1)");
+        $"--{prefix}-parallelism",
+        $"Number of tasks that {WithArticle(prefix)} replaces at the same time (0 for all; default 1)"
+    );
 
     private readonly Option<TimeSpan?> _delay = Flag.Duration(
-        $"--{prefix}-delay", $"Delay between steps of {WithArticle(prefix)} (default 0s)");
+        $"--{prefix}-delay",
+        $"Delay between steps of {WithArticle(prefix)} (default 0s)"
+    );
 
     private readonly Option<TimeSpan?> _monitor = Flag.Duration(
-        $"--{prefix}-monitor", $"Time in which the failure of a new task counts as a failure of the {prefix} (default 5s)");
+        $"--{prefix}-monitor",
+        $"Time in which the failure of a new task counts as a failure of the {prefix} (default 5s)"
+    );
 
     private readonly Option<float?> _maxFailureRatio = Flag.Value(
         $"--{prefix}-max-failure-ratio",
         $"Ratio of tasks that can fail in {WithArticle(prefix)}, from 0 (default) to 1",
         "ratio",
-        SpecText.ParseRatio);
+        SpecText.ParseRatio
+    );
 
     // SwarmKit and Docker use different names for this flag.
     private readonly Option<string?> _onFailure = Flag.OneOf(
-        $"--{prefix}-on-failure", $"Action if {WithArticle(prefix)} fails: pause (default), continue or rollback", "pause", "continue", "rollback")
+            $"--{prefix}-on-failure",
+            $"Action if {WithArticle(prefix)} fails: pause (default), continue or rollback",
+            "pause",
+            "continue",
+            "rollback"
+        )
         .WithAlias($"--{prefix}-failure-action");
 
     private readonly Option<string?> _order = Flag.OneOf(
-        $"--{prefix}-order", "Order of the old and the new task: stop-first (default) or start-first", "stop-first", "start-first");
+        $"--{prefix}-order",
+        "Order of the old and the new task: stop-first (default) or start-first",
+        "stop-first",
+        "start-first"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Option> All => [_parallelism, _delay, _monitor, _maxFailureRatio, _onFailure, _order];

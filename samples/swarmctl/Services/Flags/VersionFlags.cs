@@ -9,10 +9,16 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class VersionFlags
 {
     private readonly Option<string[]> _secrets = Flag.List(
-        "--follow-secret", "Update the service after each 'secret update' of these secrets; an empty value keeps all versions", "secret");
+        "--follow-secret",
+        "Update the service after each 'secret update' of these secrets; an empty value keeps all versions",
+        "secret"
+    );
 
     private readonly Option<string[]> _configs = Flag.List(
-        "--follow-config", "Update the service after each 'config update' of these configs; an empty value keeps all versions", "config");
+        "--follow-config",
+        "Update the service after each 'config update' of these configs; an empty value keeps all versions",
+        "config"
+    );
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> All => [_secrets, _configs];

@@ -58,10 +58,12 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
     {
         Cli.Require(
             !result.IsSet(flags.RunningWhenListening),
-            $"{flags.RunningWhenListening.Name} works only for processes: for containers, use a health check");
+            $"{flags.RunningWhenListening.Name} works only for processes: for containers, use a health check"
+        );
         Cli.Require(
             !result.IsSet(flags.ClusterVolume),
-            $"{flags.ClusterVolume.Name} works only for processes: for containers, use --mount type=cluster,source=NAME,target=PATH");
+            $"{flags.ClusterVolume.Name} works only for processes: for containers, use --mount type=cluster,source=NAME,target=PATH"
+        );
         container.Image = result.GetValue(flags.Image) ?? container.Image;
         container.Hostname = result.GetValue(flags.Hostname) ?? container.Hostname;
         container.Dir = result.GetValue(flags.Dir) ?? container.Dir;
@@ -99,8 +101,10 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
     {
         Mount[] mounts =
         [
-            .. result.GetValue(flags.Bind) ?? [], .. result.GetValue(flags.Volume) ?? [],
-            .. result.GetValue(flags.Npipe) ?? [], .. result.GetValue(flags.Tmpfs) ?? [],
+            .. result.GetValue(flags.Bind) ?? [],
+            .. result.GetValue(flags.Volume) ?? [],
+            .. result.GetValue(flags.Npipe) ?? [],
+            .. result.GetValue(flags.Tmpfs) ?? [],
             .. result.GetValue(flags.Mount) ?? [],
         ];
         SpecFlags.Edit(container.Mounts, result.GetValue(flags.Container.RemoveMount), mounts, static m => m.Target);
@@ -128,10 +132,13 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
     {
         if (result.IsSet(flags.ClusterVolume))
         {
-            IEnumerable<ResourceReference> volumes = result.GetValue(flags.ClusterVolume)!
+            IEnumerable<ResourceReference> volumes = result
+                .GetValue(flags.ClusterVolume)!
                 .Select(static name => new ResourceReference { ResourceId = name, ResourceType = ResourceType.Volume });
             SpecFlags.Replace(
-                spec.ResourceReferences, [.. spec.ResourceReferences.Where(static r => r.ResourceType != ResourceType.Volume), .. volumes]);
+                spec.ResourceReferences,
+                [.. spec.ResourceReferences.Where(static r => r.ResourceType != ResourceType.Volume), .. volumes]
+            );
         }
 
         if (removedIds.Count > 0)
@@ -143,8 +150,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         FileReference[] configs = [.. Files(flags.Config, flags.AddConfig)];
         string? name = secrets.Concat(configs).FirstOrDefault(static f => f.HasFile)?.Name;
         Cli.Require(name is null, $"the file name, owner and mode of {name} work only for containers: use only the name {name}");
-        spec.ResourceReferences.AddRange(
-        [
+        spec.ResourceReferences.AddRange([
             .. secrets.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Secret }),
             .. configs.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Config }),
         ]);

@@ -25,7 +25,8 @@ internal sealed class NameLookup
         _task = task;
         _servers =
         [
-            .. resolvConf.Select(static l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+            .. resolvConf
+                .Select(static l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
                 .Where(static w => w is ["nameserver", _, ..] && IPAddress.TryParse(w[1], out _))
                 .Select(static w => new IPEndPoint(IPAddress.Parse(w[1]), DnsPort)),
         ];

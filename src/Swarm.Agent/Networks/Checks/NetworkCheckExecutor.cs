@@ -37,8 +37,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
     public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) =>
         _work.ConfigureAsync(node, cancellationToken);
 
-    public override Task ReconcileAsync(
-        IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
+    public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         _work.ReconcileAsync(knownTaskIds, cancellationToken);
 
     protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
@@ -60,7 +59,8 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
         await Parallel.ForEachAsync(
             context.Arguments.Take(MaxChecks).Select(NetworkCheck.TryParse).OfType<NetworkCheck>(),
             options,
-            async (check, cancel) => context.WriteLine((await probe.RunAsync(check, cancel)).ToString()));
+            async (check, cancel) => context.WriteLine((await probe.RunAsync(check, cancel)).ToString())
+        );
     }
 
     private async Task<TaskNamespace> GetNamespaceAsync(InProcessTaskContext context, CancellationToken stop)

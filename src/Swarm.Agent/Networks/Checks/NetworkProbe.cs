@@ -38,7 +38,11 @@ internal sealed class NetworkProbe : IDisposable
                 NetworkCheckKind.Address => await MeasureAsync(check, IPAddress.Parse(check.Target), stop),
                 NetworkCheckKind.Connection => await ConnectAsync(check, _task, IPEndPoint.Parse(check.Target), stop),
                 NetworkCheckKind.Port => await ConnectAsync(
-                    check, null, new IPEndPoint(IPAddress.Loopback, int.Parse(check.Target, CultureInfo.InvariantCulture)), stop),
+                    check,
+                    null,
+                    new IPEndPoint(IPAddress.Loopback, int.Parse(check.Target, CultureInfo.InvariantCulture)),
+                    stop
+                ),
                 _ => new NetworkCheckResult(check, "", string.Join(' ', _getFailures())),
             };
         }
@@ -52,7 +56,11 @@ internal sealed class NetworkProbe : IDisposable
 
     // Without a namespace, the connection starts in the namespace of the node.
     private static async Task<NetworkCheckResult> ConnectAsync(
-        NetworkCheck check, NetworkNamespace? place, IPEndPoint to, CancellationToken stop)
+        NetworkCheck check,
+        NetworkNamespace? place,
+        IPEndPoint to,
+        CancellationToken stop
+    )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(ResponseTime);
@@ -65,7 +73,10 @@ internal sealed class NetworkProbe : IDisposable
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
             return new NetworkCheckResult(
-                check, "", string.Create(CultureInfo.InvariantCulture, $"no response within {ResponseTime.TotalSeconds:0} s"));
+                check,
+                "",
+                string.Create(CultureInfo.InvariantCulture, $"no response within {ResponseTime.TotalSeconds:0} s")
+            );
         }
 
         Socket Open() => new(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -75,7 +86,11 @@ internal sealed class NetworkProbe : IDisposable
     private async Task<NetworkCheckResult> MeasureAsync(NetworkCheck check, IPAddress address, CancellationToken stop)
     {
         PacketPath path = await Task.Factory.StartNew(
-            () => _task.Run(() => PacketPath.Measure(address)), stop, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => _task.Run(() => PacketPath.Measure(address)),
+            stop,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
         string largest = path.LargestPacket.ToString(CultureInfo.InvariantCulture);
         return path.LinkMtu == 0 ? new NetworkCheckResult(check, "", "the task has no route to it")
             : path.LargestPacket == 0 ? new NetworkCheckResult(check, "", "no response")

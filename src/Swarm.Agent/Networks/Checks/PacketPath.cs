@@ -42,7 +42,7 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
         }
 
         int arrived = SmallPacket;
-        for (int lost = mtu; lost - arrived > Precision;)
+        for (int lost = mtu; lost - arrived > Precision; )
         {
             int size = (arrived + lost) / 2;
             if (Arrives(address, size))
@@ -61,7 +61,8 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
     private static int GetLinkMtu(IPAddress address)
     {
         using var links = new LinkClient();
-        int link = links.GetRoutes()
+        int link = links
+            .GetRoutes()
             .Where(r => r.Destination.Contains(address))
             .OrderByDescending(static r => r.Destination.PrefixLength)
             .Select(static r => r.Link)

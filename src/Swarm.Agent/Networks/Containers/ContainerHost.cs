@@ -21,8 +21,13 @@ namespace Swarm.Networking.Agent.Host;
 /// <param name="plugin">The part for containers. Null if the node connects no containers.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class ContainerHost(
-    NodeNetworksOptions options, NodeState state, KernelWorker worker, Func<IReadOnlySet<string>> getLinks, DockerPlugin? plugin, ILogger logger)
-    : IContainerHost, IAsyncDisposable
+    NodeNetworksOptions options,
+    NodeState state,
+    KernelWorker worker,
+    Func<IReadOnlySet<string>> getLinks,
+    DockerPlugin? plugin,
+    ILogger logger
+) : IContainerHost, IAsyncDisposable
 {
     // The reason why the start of the plugin threw. Null if it did not.
     private volatile string? _startError;
@@ -68,8 +73,10 @@ internal sealed class ContainerHost(
     /// <summary>Gets the networks that a container must join.</summary>
     /// <exception cref="TaskControllerException">The node cannot connect containers, or does not know a network yet.</exception>
     public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken) =>
-        WorkingPlugin?.GetNetworksAsync(task, cancellationToken) ?? throw new TaskControllerException(
-            $"this node cannot connect containers to networks of the cluster: {_startError ?? "the option NodeNetworksOptions.HasDockerPlugin is false"}");
+        WorkingPlugin?.GetNetworksAsync(task, cancellationToken)
+        ?? throw new TaskControllerException(
+            $"this node cannot connect containers to networks of the cluster: {_startError ?? "the option NodeNetworksOptions.HasDockerPlugin is false"}"
+        );
 
     /// <summary>Removes the endpoints of a task.</summary>
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken) =>
@@ -80,12 +87,17 @@ internal sealed class ContainerHost(
     public async Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default)
     {
         NodeNetwork? found = null;
-        return await state.WaitAsync(() => (found = state.FindUsableNetwork(networkId, taskId)) is not null, options.MaxNetworkWait, cancellationToken)
+        return await state.WaitAsync(
+            () => (found = state.FindUsableNetwork(networkId, taskId)) is not null,
+            options.MaxNetworkWait,
+            cancellationToken
+        )
             ? found!
             : throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
                 $"the managers have not sent the network {networkId} to this node within {options.MaxNetworkWait.TotalSeconds:0.###} s. The node "
-                + "tries again.");
+                    + "tries again."
+            );
     }
 
     public async Task ConnectAsync(ContainerEndpoint endpoint, CancellationToken cancellationToken = default)

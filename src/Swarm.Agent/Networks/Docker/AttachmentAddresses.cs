@@ -74,8 +74,11 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
 
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                limit.IsCancellationRequested || e is not RpcException rejection ? ReasonOfTimeout(taskId) : RpcErrors.ToSwarmException(rejection).Message,
-                e);
+                limit.IsCancellationRequested || e is not RpcException rejection
+                    ? ReasonOfTimeout(taskId)
+                    : RpcErrors.ToSwarmException(rejection).Message,
+                e
+            );
         }
     }
 
@@ -110,10 +113,11 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private static string ReasonOfTimeout(string? taskId) => taskId is null
-        ? "no manager of the cluster responds. Check the managers with 'swarmctl node ls', and start the container again."
-        : "the managers have not assigned an address in time. Perhaps the network has no free address, or the address of --ip is in use: "
-            + "check the network with 'swarmctl network inspect'.";
+    private static string ReasonOfTimeout(string? taskId) =>
+        taskId is null
+            ? "no manager of the cluster responds. Check the managers with 'swarmctl node ls', and start the container again."
+            : "the managers have not assigned an address in time. Perhaps the network has no free address, or the address of --ip is in use: "
+                + "check the network with 'swarmctl network inspect'.";
 
     private async Task<NetworkTask> WaitForAddressAsync(string taskId, string networkId, CancellationToken stop)
     {
@@ -121,8 +125,10 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         {
             // The signal must be read first, otherwise a change in between would be lost.
             Task changed = GetSignal();
-            if (_host.Tasks.FirstOrDefault(t => t.Id == taskId) is { } task
-                && task.Networks.Any(n => n.NetworkId == networkId && n.Addresses.Count > 0))
+            if (
+                _host.Tasks.FirstOrDefault(t => t.Id == taskId) is { } task
+                && task.Networks.Any(n => n.NetworkId == networkId && n.Addresses.Count > 0)
+            )
             {
                 return task;
             }
@@ -227,7 +233,9 @@ internal sealed class UnusedAttachments(TimeSpan grace)
     public IReadOnlyList<string> GetDue(IReadOnlyList<NetworkTask> tasks, IReadOnlySet<string> used, DateTimeOffset now)
     {
         HashSet<string> unused =
-            [.. tasks.Where(t => t.ServiceId.Length == 0 && !used.Contains(t.Id) && !_released.Contains(t.Id)).Select(static t => t.Id)];
+        [
+            .. tasks.Where(t => t.ServiceId.Length == 0 && !used.Contains(t.Id) && !_released.Contains(t.Id)).Select(static t => t.Id),
+        ];
         foreach (string known in _unusedSince.Keys.Where(id => !unused.Contains(id)).ToArray())
         {
             _unusedSince.Remove(known);

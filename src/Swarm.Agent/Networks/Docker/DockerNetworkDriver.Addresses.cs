@@ -11,17 +11,20 @@ internal sealed partial class DockerNetworkDriver
     private const string AddressTypeOption = "RequestAddressType";
     private const string GatewayType = "com.docker.network.gateway";
 
-    private DriverStep? HandleAddresses(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) => method switch
-    {
-        // The managers know all addresses, so the engine does not have to repeat its requests after a restart.
-        "IpamDriver.GetCapabilities" => Respond(new PluginResponse { RequiresMacAddress = false, RequiresRequestReplay = false }),
-        "IpamDriver.GetDefaultAddressSpaces" => Respond(new PluginResponse { LocalDefaultAddressSpace = name, GlobalDefaultAddressSpace = name }),
-        "IpamDriver.RequestPool" => RequestPool(request),
-        "IpamDriver.ReleasePool" => Respond(PluginResponse.Empty),
-        "IpamDriver.RequestAddress" => RequestAddress(request, tasks),
-        "IpamDriver.ReleaseAddress" => ReleaseAddress(request, tasks),
-        _ => null,
-    };
+    private DriverStep? HandleAddresses(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>
+        method switch
+        {
+            // The managers know all addresses, so the engine does not have to repeat its requests after a restart.
+            "IpamDriver.GetCapabilities" => Respond(new PluginResponse { RequiresMacAddress = false, RequiresRequestReplay = false }),
+            "IpamDriver.GetDefaultAddressSpaces" => Respond(
+                new PluginResponse { LocalDefaultAddressSpace = name, GlobalDefaultAddressSpace = name }
+            ),
+            "IpamDriver.RequestPool" => RequestPool(request),
+            "IpamDriver.ReleasePool" => Respond(PluginResponse.Empty),
+            "IpamDriver.RequestAddress" => RequestAddress(request, tasks),
+            "IpamDriver.ReleaseAddress" => ReleaseAddress(request, tasks),
+            _ => null,
+        };
 
     private DriverStep.Respond RequestPool(PluginRequest request)
     {
@@ -56,7 +59,9 @@ internal sealed partial class DockerNetworkDriver
             return Respond(Format(address, pool));
         }
 
-        return address is null && TakeFree(network, pool) is { } free ? Respond(Format(free, pool)) : new DriverStep.Attach(network, pool, address);
+        return address is null && TakeFree(network, pool) is { } free
+            ? Respond(Format(free, pool))
+            : new DriverStep.Attach(network, pool, address);
     }
 
     // For a network with IPv4 and IPv6, the engine sends two requests for each container, directly one after the other. The managers assign
@@ -76,8 +81,9 @@ internal sealed partial class DockerNetworkDriver
     }
 
     private DriverStep ReleaseAddress(PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>
-        ParsePool(request.PoolId) is (string network, _) && IPAddress.TryParse(request.Address, out IPAddress? address)
-            && FindHolder(network, address, tasks) is { IsAttachment: true } holder
+        ParsePool(request.PoolId) is (string network, _)
+        && IPAddress.TryParse(request.Address, out IPAddress? address)
+        && FindHolder(network, address, tasks) is { IsAttachment: true } holder
             ? new DriverStep.Detach(holder.TaskId)
             : Respond(PluginResponse.Empty);
 

@@ -49,26 +49,33 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     /// <param name="request">The request.</param>
     /// <param name="tasks">The tasks of this node that have addresses.</param>
     /// <returns>The next step. Null if the method does not exist.</returns>
-    public DriverStep? Handle(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) => method switch
-    {
-        "Plugin.Activate" => Respond(new PluginResponse { Implements = ["NetworkDriver", "IpamDriver"] }),
+    public DriverStep? Handle(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>
+        method switch
+        {
+            "Plugin.Activate" => Respond(new PluginResponse { Implements = ["NetworkDriver", "IpamDriver"] }),
 
-        // The engine manages its part of the network alone. But containers in the network reach other machines.
-        "NetworkDriver.GetCapabilities" => Respond(new PluginResponse { Scope = "local", ConnectivityScope = "global" }),
-        "NetworkDriver.CreateNetwork" => CreateNetwork(request),
-        "NetworkDriver.DeleteNetwork" => DeleteNetwork(request),
-        "NetworkDriver.CreateEndpoint" => CreateEndpoint(request, tasks),
-        "NetworkDriver.DeleteEndpoint" => DeleteEndpoint(request),
-        "NetworkDriver.Join" => Join(request),
-        "NetworkDriver.EndpointOperInfo" => Respond(new PluginResponse { Value = new SortedDictionary<string, string>(StringComparer.Ordinal) }),
+            // The engine manages its part of the network alone. But containers in the network reach other machines.
+            "NetworkDriver.GetCapabilities" => Respond(new PluginResponse { Scope = "local", ConnectivityScope = "global" }),
+            "NetworkDriver.CreateNetwork" => CreateNetwork(request),
+            "NetworkDriver.DeleteNetwork" => DeleteNetwork(request),
+            "NetworkDriver.CreateEndpoint" => CreateEndpoint(request, tasks),
+            "NetworkDriver.DeleteEndpoint" => DeleteEndpoint(request),
+            "NetworkDriver.Join" => Join(request),
+            "NetworkDriver.EndpointOperInfo" => Respond(
+                new PluginResponse { Value = new SortedDictionary<string, string>(StringComparer.Ordinal) }
+            ),
 
-        // The engine connects containers to the outside with its own bridge, and publishes ports there. When a container leaves a network,
-        // the engine moves the link back and then deletes the endpoint.
-        "NetworkDriver.Leave" or "NetworkDriver.ProgramExternalConnectivity" or "NetworkDriver.RevokeExternalConnectivity"
-            or "NetworkDriver.DiscoverNew" or "NetworkDriver.DiscoverDelete" or "NetworkDriver.AllocateNetwork"
+            // The engine connects containers to the outside with its own bridge, and publishes ports there. When a container leaves a network,
+            // the engine moves the link back and then deletes the endpoint.
+            "NetworkDriver.Leave"
+            or "NetworkDriver.ProgramExternalConnectivity"
+            or "NetworkDriver.RevokeExternalConnectivity"
+            or "NetworkDriver.DiscoverNew"
+            or "NetworkDriver.DiscoverDelete"
+            or "NetworkDriver.AllocateNetwork"
             or "NetworkDriver.FreeNetwork" => Respond(PluginResponse.Empty),
-        _ => HandleAddresses(method, request, tasks),
-    };
+            _ => HandleAddresses(method, request, tasks),
+        };
 
     /// <summary>Adds an address that a container will use. Without it, the container cannot join the network.</summary>
     public void Hold(string networkId, IPAddress address, AddressHolder holder) => _holders[(networkId, address)] = holder;
@@ -77,7 +84,12 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     /// <returns>The ids of the removed endpoints.</returns>
     public IReadOnlyList<string> Release(string taskId)
     {
-        foreach ((string NetworkId, IPAddress Address) address in _holders.Where(h => h.Value.TaskId == taskId).Select(static h => h.Key).ToArray())
+        foreach (
+            (string NetworkId, IPAddress Address) address in _holders
+                .Where(h => h.Value.TaskId == taskId)
+                .Select(static h => h.Key)
+                .ToArray()
+        )
         {
             _holders.Remove(address);
         }
@@ -121,7 +133,11 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     private DriverStep CreateEndpoint(PluginRequest request, IReadOnlyList<NetworkTask> tasks)
     {
         IPAddress[] requestedAddresses =
-            [.. ((string[])[request.Interface?.Address ?? "", request.Interface?.AddressIPv6 ?? ""]).Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
+        [
+            .. ((string[])[request.Interface?.Address ?? "", request.Interface?.AddressIPv6 ?? ""])
+                .Select(NetworkObjects.ParseAddress)
+                .OfType<IPAddress>(),
+        ];
         string? network = state.Networks.GetValueOrDefault(request.NetworkId ?? "") ?? FindNetwork(requestedAddresses, tasks);
         if (!DriverEndpoint.IsId(request.EndpointId) || network is null)
         {
@@ -132,7 +148,9 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         IPAddress[] addresses = [.. requestedAddresses.Where(a => FindHolder(network, a, tasks) is not null)];
         if (addresses.Length == 0 || FindHolder(network, addresses[0], tasks) is not { } holder)
         {
-            return Fail("only tasks of the cluster can join this network. For other containers, create a network with the option --attachable.");
+            return Fail(
+                "only tasks of the cluster can join this network. For other containers, create a network with the option --attachable."
+            );
         }
 
         foreach (IPAddress address in addresses)
@@ -141,7 +159,8 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             {
                 return Fail(
                     $"the address {address} belongs to task {owner.TaskId} of the cluster. Select another address, in a network that was "
-                    + "created with the option --attachable.");
+                        + "created with the option --attachable."
+                );
             }
         }
 
@@ -157,9 +176,11 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         string[] lost =
         [
             .. from known in state.Endpoints
-               where known.Key != request.EndpointId && known.Value.NetworkId == network
-                   && known.Value.Addresses.Intersect(endpoint.Addresses, StringComparer.Ordinal).Any()
-               select known.Key,
+            where
+                known.Key != request.EndpointId
+                && known.Value.NetworkId == network
+                && known.Value.Addresses.Intersect(endpoint.Addresses, StringComparer.Ordinal).Any()
+            select known.Key,
         ];
         Array.ForEach(lost, id => RemoveEndpoint(id));
         state.Endpoints[request.EndpointId!] = endpoint;
@@ -199,14 +220,22 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
 
     // If the state was lost, the addresses show the network, because the networks of a cluster do not overlap.
     private string? FindNetwork(IPAddress[] addresses, IReadOnlyList<NetworkTask> tasks) =>
-        _holders.Keys.Where(h => addresses.Contains(h.Address)).Select(static h => h.NetworkId)
-            .Concat(tasks.SelectMany(static t => t.Networks).Where(n => addresses.Any(a => HasAddress(n, a))).Select(static n => n.NetworkId))
+        _holders
+            .Keys.Where(h => addresses.Contains(h.Address))
+            .Select(static h => h.NetworkId)
+            .Concat(
+                tasks.SelectMany(static t => t.Networks).Where(n => addresses.Any(a => HasAddress(n, a))).Select(static n => n.NetworkId)
+            )
             .FirstOrDefault();
 
     // Other nodes compute the same link address from the addresses.
-    private static string FormatLinkAddress(IReadOnlyList<IPAddress> addresses) => string.Join(
-        ':',
-        new OverlayEndpoint("", "", addresses).LinkAddress.GetAddressBytes().Select(static b => b.ToString("x2", CultureInfo.InvariantCulture)));
+    private static string FormatLinkAddress(IReadOnlyList<IPAddress> addresses) =>
+        string.Join(
+            ':',
+            new OverlayEndpoint("", "", addresses)
+                .LinkAddress.GetAddressBytes()
+                .Select(static b => b.ToString("x2", CultureInfo.InvariantCulture))
+        );
 
     private AddressHolder? FindHolder(string networkId, IPAddress address, IReadOnlyList<NetworkTask> tasks) =>
         _holders.TryGetValue((networkId, address), out AddressHolder? holder) ? holder

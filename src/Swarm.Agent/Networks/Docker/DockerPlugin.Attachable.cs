@@ -37,7 +37,8 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
             {
                 return
                 [
-                    .. _driver.State.Endpoints.Where(e => e.Value.Sandbox is not null && links.Contains(e.Value.ToContainer(e.Key).Link))
+                    .. _driver
+                        .State.Endpoints.Where(e => e.Value.Sandbox is not null && links.Contains(e.Value.ToContainer(e.Key).Link))
                         .Select(static e => e.Key),
                 ];
             }
@@ -113,7 +114,11 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
 
         ContainerNetwork[] networks =
-            [.. host.Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network)).Select(n => EngineNetworkMapping.Create(_name, n, []))];
+        [
+            .. host
+                .Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network))
+                .Select(n => EngineNetworkMapping.Create(_name, n, [])),
+        ];
 
         // Definitions of networks never change.
         string ids = string.Join(' ', networks.Select(static n => n.Id));

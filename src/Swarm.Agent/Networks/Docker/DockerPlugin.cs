@@ -64,9 +64,13 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException)
         {
-            string reason = $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
-                + (isUsed ? "Use another path for the state directory."
-                    : "Run the node as root, and set the folder in which the Docker Engine searches for plugins.");
+            string reason =
+                $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
+                + (
+                    isUsed
+                        ? "Use another path for the state directory."
+                        : "Run the node as root, and set the folder in which the Docker Engine searches for plugins."
+                );
             _phase = new Phase.Failed(reason);
             DockerPluginLog.PluginNotStarted(logger, reason);
         }
@@ -76,14 +80,23 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             OnChanged();
         }
 
-        return [.. state.Endpoints.Where(static e => e.Value.Sandbox is not null).Select(e => AddNamespace(e.Value.ToContainer(e.Key), e.Value.Sandbox!))];
+        return
+        [
+            .. state
+                .Endpoints.Where(static e => e.Value.Sandbox is not null)
+                .Select(e => AddNamespace(e.Value.ToContainer(e.Key), e.Value.Sandbox!)),
+        ];
     }
 
     /// <summary>Gets the networks that the container of a task must join.</summary>
     public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         List<ContainerNetwork> networks = [];
-        foreach (Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n => n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false))
+        foreach (
+            Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n =>
+                n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false
+            )
+        )
         {
             if (_phase is not Phase.Listening)
             {
@@ -195,7 +208,11 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
                 OnJoined(endpoint.Id);
                 if (IsDirect(network) && sandbox.Length > 0 && endpoint.Namespace.Length == 0)
                 {
-                    _sandboxes.Wait(sandbox, () => IsConnected(endpoint.Id), stop => host.ConnectAsync(endpoint with { Namespace = sandbox }, stop));
+                    _sandboxes.Wait(
+                        sandbox,
+                        () => IsConnected(endpoint.Id),
+                        stop => host.ConnectAsync(endpoint with { Namespace = sandbox }, stop)
+                    );
                 }
 
                 IReadOnlyList<IPAddress> gateways = EngineNetworkMapping.GetGateways(network, request.HasEnginePorts());
@@ -230,8 +247,11 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         NetworkTask task = await _attachments!.AttachAsync(attach.NetworkId, attach.Requested, aborted);
         IPAddress[] addresses =
         [
-            .. task.Networks.Where(n => n.NetworkId == attach.NetworkId).SelectMany(static n => n.Addresses)
-                .Select(NetworkObjects.ParseAddress).OfType<IPAddress>(),
+            .. task
+                .Networks.Where(n => n.NetworkId == attach.NetworkId)
+                .SelectMany(static n => n.Addresses)
+                .Select(NetworkObjects.ParseAddress)
+                .OfType<IPAddress>(),
         ];
         IPAddress? first = Array.Find(addresses, attach.Pool.Contains);
         if (first is null)
@@ -242,8 +262,9 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
 
         lock (_lock)
         {
-            Array.ForEach(
-                addresses, a => _driver.Hold(attach.NetworkId, a, new AddressHolder(task.Id, IsAttachment: true, IsFree: !a.Equals(first))));
+            Array.ForEach(addresses, a =>
+                _driver.Hold(attach.NetworkId, a, new AddressHolder(task.Id, IsAttachment: true, IsFree: !a.Equals(first)))
+            );
         }
 
         return DockerNetworkDriver.Format(first, attach.Pool);
@@ -261,7 +282,9 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         lock (_lock)
         {
             return new HashSet<string>(
-                _driver.State.Endpoints.Values.Where(static e => e.IsAttachment).Select(static e => e.TaskId), StringComparer.Ordinal);
+                _driver.State.Endpoints.Values.Where(static e => e.IsAttachment).Select(static e => e.TaskId),
+                StringComparer.Ordinal
+            );
         }
     }
 
@@ -278,8 +301,15 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private ContainerEndpoint AddNamespace(ContainerEndpoint endpoint, string sandbox)
     {
         bool isAttachment = Attachments.ContainsKey(endpoint.Id);
-        return (isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n))) && SandboxWatch.IsNamespace(sandbox)
-            ? endpoint with { Namespace = sandbox, HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0 } : endpoint;
+        return
+            (isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n)))
+            && SandboxWatch.IsNamespace(sandbox)
+            ? endpoint with
+            {
+                Namespace = sandbox,
+                HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0,
+            }
+            : endpoint;
     }
 
     // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.

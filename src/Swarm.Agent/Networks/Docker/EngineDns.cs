@@ -23,9 +23,13 @@ internal static class EngineDns
     /// inside the container.
     /// </summary>
     public static IReadOnlyList<IPAddress> Read() =>
-    [
-        .. Files.SelectMany(ReadFile).Select(static s => s.Address).Where(static a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal).Distinct(),
-    ];
+        [
+            .. Files
+                .SelectMany(ReadFile)
+                .Select(static s => s.Address)
+                .Where(static a => !IPAddress.IsLoopback(a) && !a.IsIPv6LinkLocal)
+                .Distinct(),
+        ];
 
     /// <summary>Creates the routes to DNS servers.</summary>
     /// <returns>The routes. Null if there are none.</returns>
@@ -35,8 +39,8 @@ internal static class EngineDns
         StaticRoute[] routes =
         [
             .. from server in servers
-               from balancer in balancers.Where(b => b.AddressFamily == server.AddressFamily).Take(1)
-               select new StaticRoute($"{server}/{server.GetAddressBytes().Length * 8}", 0, balancer.ToString()),
+            from balancer in balancers.Where(b => b.AddressFamily == server.AddressFamily).Take(1)
+            select new StaticRoute($"{server}/{server.GetAddressBytes().Length * 8}", 0, balancer.ToString()),
         ];
         return routes.Length > 0 ? routes : null;
     }

@@ -15,7 +15,10 @@ internal static class EngineNetworkMapping
     /// Gets whether users can join a network with their own containers. Older engines request an IPv4 address for each container, so the
     /// network needs an IPv4 range.
     /// </summary>
-    public static bool IsAttachable(Network network) => network.Spec is { Attachable: true } && !network.IsIngress() && !network.IsNodeLocal()
+    public static bool IsAttachable(Network network) =>
+        network.Spec is { Attachable: true }
+        && !network.IsIngress()
+        && !network.IsNodeLocal()
         && network.GetSubnets().Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetwork);
 
     /// <summary>
@@ -27,8 +30,10 @@ internal static class EngineNetworkMapping
     /// Whether the engine itself publishes ports of the container. It does this only if it connects the container to the outside.
     /// </param>
     /// <returns>The addresses of the balancer. Empty if the engine connects the container to the outside.</returns>
-    public static IReadOnlyList<IPAddress> GetGateways(NodeNetwork network, bool hasEnginePorts) => network.Network.IsIngress() && !hasEnginePorts
-        ? [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()] : [];
+    public static IReadOnlyList<IPAddress> GetGateways(NodeNetwork network, bool hasEnginePorts) =>
+        network.Network.IsIngress() && !hasEnginePorts
+            ? [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()]
+            : [];
 
     /// <summary>Creates the settings for the engine. They are the same for all containers, except addresses and DNS servers.</summary>
     public static ContainerNetwork Create(string driver, NodeNetwork network, IReadOnlyList<IPAddress> addresses)
@@ -48,7 +53,9 @@ internal static class EngineNetworkMapping
             Addresses = addresses,
 
             // Names of services do not belong to the network for published ports.
-            DnsServers = definition.IsIngress() ? [] : [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()],
+            DnsServers = definition.IsIngress()
+                ? []
+                : [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()],
         };
     }
 }

@@ -26,7 +26,9 @@ internal static class PluginFolder
     {
         var text = new JsonObject
         {
-            ["Name"] = name, ["Addr"] = $": the node with the driver {name} does not run. Start swarmd", [DirectoryField] = Path.GetFullPath(directory),
+            ["Name"] = name,
+            ["Addr"] = $": the node with the driver {name} does not run. Start swarmd",
+            [DirectoryField] = Path.GetFullPath(directory),
         };
         Directory.CreateDirectory(folder);
         File.WriteAllText(Path.Combine(folder, name + ".new"), text.ToJsonString() + "\n");

@@ -37,13 +37,19 @@ internal sealed record PluginRequest
 
     /// <summary>Gets an option from a group of options. Returns null if it is missing.</summary>
     public string? GetOption(string group, string name) =>
-        Options is not null && Options.TryGetValue(group, out JsonElement options) && options.ValueKind == JsonValueKind.Object
-            && options.TryGetProperty(name, out JsonElement value) ? TextOf(value) : null;
+        Options is not null
+        && Options.TryGetValue(group, out JsonElement options)
+        && options.ValueKind == JsonValueKind.Object
+        && options.TryGetProperty(name, out JsonElement value)
+            ? TextOf(value)
+            : null;
 
     /// <summary>Gets whether the engine itself publishes ports of the container.</summary>
     public bool HasEnginePorts() =>
-        Options is not null && Options.TryGetValue("com.docker.network.portmap", out JsonElement ports) && ports.ValueKind == JsonValueKind.Array
-            && ports.GetArrayLength() > 0;
+        Options is not null
+        && Options.TryGetValue("com.docker.network.portmap", out JsonElement ports)
+        && ports.ValueKind == JsonValueKind.Array
+        && ports.GetArrayLength() > 0;
 
     private static string? TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 }

@@ -77,7 +77,11 @@ internal sealed class PluginServer : IAsyncDisposable
             PluginRequest? request = context.Request.ContentLength is > 0
                 ? await JsonSerializer.DeserializeAsync(context.Request.Body, PluginJson.Default.PluginRequest, context.RequestAborted)
                 : null;
-            response = await handler(context.Request.Path.Value?.TrimStart('/') ?? "", request ?? new PluginRequest(), context.RequestAborted);
+            response = await handler(
+                context.Request.Path.Value?.TrimStart('/') ?? "",
+                request ?? new PluginRequest(),
+                context.RequestAborted
+            );
             context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
         }
         catch (JsonException e)
@@ -86,7 +90,10 @@ internal sealed class PluginServer : IAsyncDisposable
             response = PluginResponse.Fail($"the request is invalid: {e.Message}");
         }
 
-        byte[] body = JsonSerializer.SerializeToUtf8Bytes(response ?? PluginResponse.Fail("the method does not exist"), PluginJson.Default.PluginResponse);
+        byte[] body = JsonSerializer.SerializeToUtf8Bytes(
+            response ?? PluginResponse.Fail("the method does not exist"),
+            PluginJson.Default.PluginResponse
+        );
         context.Response.ContentType = ContentType;
         context.Response.ContentLength = body.Length;
         await context.Response.Body.WriteAsync(body, context.RequestAborted);

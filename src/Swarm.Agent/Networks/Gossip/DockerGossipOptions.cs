@@ -35,7 +35,8 @@ public sealed class DockerGossipOptions
         if (MaxConnections < 1)
         {
             throw new ArgumentException(
-                $"{nameof(DockerGossipOptions)}.{nameof(MaxConnections)} must be at least 1, but it is {MaxConnections}.");
+                $"{nameof(DockerGossipOptions)}.{nameof(MaxConnections)} must be at least 1, but it is {MaxConnections}."
+            );
         }
     }
 }

@@ -46,15 +46,16 @@ internal static class DockerTables
                 // Docker Engines send connections to a task as soon as they know its names. Without its service, they would use it like a
                 // container of a user.
                 NetworkService? service = services.GetValueOrDefault(task.ServiceId);
-                if (task.State is not (NetworkTask.Types.State.Starting or NetworkTask.Types.State.Unreachable)
+                if (
+                    task.State is not (NetworkTask.Types.State.Starting or NetworkTask.Types.State.Unreachable)
                     && (service is not null || task.ServiceId.Length == 0)
-                    && NetworkObjects.ParseAddress(address) is { } ip)
+                    && NetworkObjects.ParseAddress(address) is { } ip
+                )
                 {
                     ServiceEndpointRecord record = CreateRecord(network, task, attachment, ip, service);
-                    entries.Add(new GossipEntry(networkId, ServiceEndpointRecord.Table, key, record.ToValue())
-                    {
-                        IsUpdate = record.IsDisabled,
-                    });
+                    entries.Add(
+                        new GossipEntry(networkId, ServiceEndpointRecord.Table, key, record.ToValue()) { IsUpdate = record.IsDisabled }
+                    );
                 }
             }
         }
@@ -67,7 +68,11 @@ internal static class DockerTables
     /// <param name="content">The content that managers sent. Nodes and tasks in it are left out.</param>
     public static IReadOnlyList<NetworkChange> ToItems(IEnumerable<GossipEntry> entries, LocalContent content)
     {
-        HashSet<IPAddress> known = [content.Address, .. content.Hosts.Select(static h => NetworkObjects.ParseAddress(h.Address)).OfType<IPAddress>()];
+        HashSet<IPAddress> known =
+        [
+            content.Address,
+            .. content.Hosts.Select(static h => NetworkObjects.ParseAddress(h.Address)).OfType<IPAddress>(),
+        ];
         var peers = new SortedDictionary<string, (string Network, OverlayPeerRecord Peer)>(StringComparer.Ordinal);
         var endpoints = new SortedDictionary<string, ServiceEndpointRecord>(StringComparer.Ordinal);
         foreach (GossipEntry entry in entries)
@@ -118,18 +123,24 @@ internal static class DockerTables
     public static bool IsEngine(NetworkChange item) =>
         (item.Host?.Id ?? item.Task?.NodeId)?.StartsWith(HostIdPrefix, StringComparison.Ordinal) == true;
 
-    private static NetworkTask CreateTask(string id, string hostId, ServiceEndpointRecord endpoint, NetworkAddresses addresses) => new()
-    {
-        Id = id,
-        Name = endpoint.Name,
-        ServiceId = endpoint.ServiceId,
-        NodeId = hostId,
-        State = endpoint.IsDisabled ? NetworkTask.Types.State.Draining : NetworkTask.Types.State.Ready,
-        Networks = { addresses },
-    };
+    private static NetworkTask CreateTask(string id, string hostId, ServiceEndpointRecord endpoint, NetworkAddresses addresses) =>
+        new()
+        {
+            Id = id,
+            Name = endpoint.Name,
+            ServiceId = endpoint.ServiceId,
+            NodeId = hostId,
+            State = endpoint.IsDisabled ? NetworkTask.Types.State.Draining : NetworkTask.Types.State.Ready,
+            Networks = { addresses },
+        };
 
     private static ServiceEndpointRecord CreateRecord(
-        NodeNetwork network, NetworkTask task, NetworkAddresses attachment, IPAddress address, NetworkService? service)
+        NodeNetwork network,
+        NetworkTask task,
+        NetworkAddresses attachment,
+        IPAddress address,
+        NetworkService? service
+    )
     {
         NetworkAddresses? virtualAddresses = service?.VirtualAddresses.FirstOrDefault(v => v.NetworkId == network.Network.Id);
         string[] aliases = [.. attachment.Aliases, .. task.Hostname.Length > 0 ? [task.Hostname] : Array.Empty<string>()];
@@ -137,7 +148,9 @@ internal static class DockerTables
         {
             ServiceId = service?.Id ?? "",
             ServiceName = service?.Name ?? "",
-            VirtualAddress = virtualAddresses?.Addresses.Select(NetworkObjects.ParseAddress).FirstOrDefault(a => a?.AddressFamily == address.AddressFamily),
+            VirtualAddress = virtualAddresses
+                ?.Addresses.Select(NetworkObjects.ParseAddress)
+                .FirstOrDefault(a => a?.AddressFamily == address.AddressFamily),
 
             // As Docker Engines do, only the network for published ports has the ports. The engines identify the balancer of a service by
             // all its ports, so the list must be the same as for their own tasks.
@@ -149,20 +162,27 @@ internal static class DockerTables
     }
 
     // Docker Engines use the same numbers for protocols as the managers.
-    private static PortValue ToPort(PublishedServicePort port) => new()
-    {
-        Name = port.Port.Name,
-        Protocol = (int)port.Port.Protocol,
-        TargetPort = (ushort)port.Port.TargetPort,
-        PublishedPort = (ushort)port.Port.PublishedPort,
-    };
+    private static PortValue ToPort(PublishedServicePort port) =>
+        new()
+        {
+            Name = port.Port.Name,
+            Protocol = (int)port.Port.Protocol,
+            TargetPort = (ushort)port.Port.TargetPort,
+            PublishedPort = (ushort)port.Port.PublishedPort,
+        };
 
     private static void AddPeer(List<GossipEntry> entries, string networkId, string key, string address, IPAddress host)
     {
         if (IPNetworkAddress.TryParse(address, out IPAddress? ip, out int prefixLength))
         {
-            entries.Add(new GossipEntry(
-                networkId, OverlayPeerRecord.Table, key, new OverlayPeerRecord(ip, prefixLength, OverlayPeerRecord.CreateMac(ip), host).ToValue()));
+            entries.Add(
+                new GossipEntry(
+                    networkId,
+                    OverlayPeerRecord.Table,
+                    key,
+                    new OverlayPeerRecord(ip, prefixLength, OverlayPeerRecord.CreateMac(ip), host).ToValue()
+                )
+            );
         }
     }
 
@@ -178,7 +198,8 @@ internal static class IPNetworkAddress
     {
         (address, prefixLength) = (null, 0);
         string[] parts = text.Split('/');
-        return parts.Length == 2 && IPAddress.TryParse(parts[0], out address)
+        return parts.Length == 2
+            && IPAddress.TryParse(parts[0], out address)
             && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out prefixLength);
     }
 }

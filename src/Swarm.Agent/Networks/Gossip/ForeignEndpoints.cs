@@ -46,7 +46,11 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         (_options, _changed, _mailbox, _logger) = (options, changed, mailbox, logger);
         _name = new GossipName(directory, logger);
         _retry = mailbox.Time.CreateTimer(
-            static state => ((ForeignEndpoints)state!).Post(static e => e.OnTimer()), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((ForeignEndpoints)state!).Post(static e => e.OnTimer()),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     private enum Phase
@@ -70,7 +74,12 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     /// <returns>The exchange. Null if the node does not take part.</returns>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static ForeignEndpoints? Create(
-        DockerGossipOptions options, string directory, Action changed, IMailboxFactory mailboxes, ILoggerFactory loggers)
+        DockerGossipOptions options,
+        string directory,
+        Action changed,
+        IMailboxFactory mailboxes,
+        ILoggerFactory loggers
+    )
     {
         options.Validate();
         return options.IsEnabled
@@ -80,39 +89,44 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
 
     /// <summary>Sets the network keys. The exchange starts with the first keys.</summary>
     /// <param name="keys">All keys of the cluster, of all subsystems.</param>
-    public void SetKeys(IReadOnlyList<EncryptionKey> keys) => Post(e =>
-    {
-        // The second oldest key encrypts. So all members have a new key before the first member uses it.
-        List<EncryptionKey> sorted =
-        [
-            .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Gossip && k.Key.Length is 16 or 24 or 32)
-                .OrderBy(static k => k.LamportTime),
-        ];
-        if (sorted.Count > 1)
+    public void SetKeys(IReadOnlyList<EncryptionKey> keys) =>
+        Post(e =>
         {
-            (sorted[0], sorted[1]) = (sorted[1], sorted[0]);
-        }
+            // The second oldest key encrypts. So all members have a new key before the first member uses it.
+            List<EncryptionKey> sorted =
+            [
+                .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Gossip && k.Key.Length is 16 or 24 or 32)
+                    .OrderBy(static k => k.LamportTime),
+            ];
+            if (sorted.Count > 1)
+            {
+                (sorted[0], sorted[1]) = (sorted[1], sorted[0]);
+            }
 
-        e._keys = sorted;
-        if (sorted.Count > 0)
-        {
-            e._transport?.SetCipher(e.CreateCipher());
-        }
+            e._keys = sorted;
+            if (sorted.Count > 0)
+            {
+                e._transport?.SetCipher(e.CreateCipher());
+            }
 
-        e.Update();
-    });
+            e.Update();
+        });
 
     /// <summary>Sets the addresses of the managers. They introduce this node to Docker Engines.</summary>
     /// <param name="addresses">The addresses, as HOST:PORT. Host names are ignored.</param>
-    public void SetManagers(IReadOnlyList<string> addresses) => Post(e =>
-    {
-        e._managers =
-        [
-            .. addresses.Select(static a => IPEndPoint.TryParse(a, out IPEndPoint? address) ? address.Address : null).OfType<IPAddress>()
-                .Distinct().Select(a => new IPEndPoint(a, e._options.Port)),
-        ];
-        e._transport?.Machine.SetEntryPoints(e._managers);
-    });
+    public void SetManagers(IReadOnlyList<string> addresses) =>
+        Post(e =>
+        {
+            e._managers =
+            [
+                .. addresses
+                    .Select(static a => IPEndPoint.TryParse(a, out IPEndPoint? address) ? address.Address : null)
+                    .OfType<IPAddress>()
+                    .Distinct()
+                    .Select(a => new IPEndPoint(a, e._options.Port)),
+            ];
+            e._transport?.Machine.SetEntryPoints(e._managers);
+        });
 
     /// <summary>
     /// Reads the tasks of this node and everything that describes them. The first content must contain the complete state, because Docker
@@ -168,13 +182,14 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         _machine.Dispose();
     }
 
-    private void Post(Action<ForeignEndpoints> work) => _mailbox.Post(() =>
-    {
-        if (!_isDisposed)
+    private void Post(Action<ForeignEndpoints> work) =>
+        _mailbox.Post(() =>
         {
-            work(this);
-        }
-    });
+            if (!_isDisposed)
+            {
+                work(this);
+            }
+        });
 
     private void SetContent(LocalContent content)
     {
@@ -206,7 +221,10 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         }
 
         _transport!.Machine.SetContent(
-            [.. content.Networks.Select(static n => n.Network.Id)], DockerTables.ToEntries(_name.Get(), content), _transport.Now);
+            [.. content.Networks.Select(static n => n.Network.Id)],
+            DockerTables.ToEntries(_name.Get(), content),
+            _transport.Now
+        );
         if (mustStart)
         {
             _transport.Machine.Start(_transport.Now);
@@ -286,8 +304,10 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             return;
         }
 
-        IReadOnlyList<NetworkChange> items =
-            DockerTables.ToItems(content.Networks.SelectMany(n => transport.Machine.GetEntries(n.Network.Id)), content);
+        IReadOnlyList<NetworkChange> items = DockerTables.ToItems(
+            content.Networks.SelectMany(n => transport.Machine.GetEntries(n.Network.Id)),
+            content
+        );
         if (_phase == Phase.Settling)
         {
             // Connections to containers that were known before the start continue.
@@ -324,8 +344,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     private async Task CloseAsync(GossipTransport transport, bool isLeaving)
     {
         long start = _mailbox.Time.GetTimestamp();
-        while (isLeaving && _mailbox.Time.GetElapsedTime(start) < LeaveTime
-            && !await _mailbox.InvokeAsync(() => transport.Machine.HasLeft))
+        while (isLeaving && _mailbox.Time.GetElapsedTime(start) < LeaveTime && !await _mailbox.InvokeAsync(() => transport.Machine.HasLeft))
         {
             await Task.Delay(TimeSpan.FromMilliseconds(50), _mailbox.Time);
         }

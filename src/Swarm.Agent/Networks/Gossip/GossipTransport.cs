@@ -45,15 +45,24 @@ internal sealed class GossipTransport : IAsyncDisposable
     /// <param name="machine">The namespace of the sockets. The caller disposes it. Null: the namespace of the calling thread.</param>
     /// <exception cref="SocketException">A port is in use.</exception>
     public GossipTransport(
-        DockerGossipOptions options, Mailbox mailbox, GossipMachine member, GossipCipher cipher, Action<GossipOutput> report,
-        NetworkNamespace? machine = null)
+        DockerGossipOptions options,
+        Mailbox mailbox,
+        GossipMachine member,
+        GossipCipher cipher,
+        Action<GossipOutput> report,
+        NetworkNamespace? machine = null
+    )
     {
         (_options, _mailbox, Machine, _cipher, _report, _machine) = (options, mailbox, member, cipher, report, machine);
         (_start, _startStamp) = (mailbox.Time.GetUtcNow(), mailbox.Time.GetTimestamp());
         _any = new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, options.Port);
         (_tcp, _udp) = InMachine(() => Open(_any));
         _timer = mailbox.Time.CreateTimer(
-            static state => ((GossipTransport)state!).OnTimer(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static state => ((GossipTransport)state!).OnTimer(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         _receiving = Task.Run(ReceiveAsync);
         _accepting = Task.Run(AcceptAsync);
     }
@@ -65,12 +74,13 @@ internal sealed class GossipTransport : IAsyncDisposable
     public DateTimeOffset Now => _start + _mailbox.Time.GetElapsedTime(_startStamp);
 
     /// <summary>Runs work with the machine in the mailbox, and executes the outputs.</summary>
-    public Task<T> RunAsync<T>(Func<GossipMachine, T> work) => _mailbox.InvokeAsync(() =>
-    {
-        T result = work(Machine);
-        Execute();
-        return result;
-    });
+    public Task<T> RunAsync<T>(Func<GossipMachine, T> work) =>
+        _mailbox.InvokeAsync(() =>
+        {
+            T result = work(Machine);
+            Execute();
+            return result;
+        });
 
     /// <summary>Replaces the keys. This object disposes the cipher.</summary>
     public void SetCipher(GossipCipher cipher)
@@ -101,8 +111,11 @@ internal sealed class GossipTransport : IAsyncDisposable
 
         TimeSpan wait = Machine.NextTimer is { } next ? next - Now : Timeout.InfiniteTimeSpan;
         _timer.Change(
-            wait == Timeout.InfiniteTimeSpan ? wait : TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(wait.TotalMilliseconds, 0, 60_000))),
-            Timeout.InfiniteTimeSpan);
+            wait == Timeout.InfiniteTimeSpan
+                ? wait
+                : TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(wait.TotalMilliseconds, 0, 60_000))),
+            Timeout.InfiniteTimeSpan
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -150,19 +163,21 @@ internal sealed class GossipTransport : IAsyncDisposable
 
     private T InMachine<T>(Func<T> create) => _machine is { } machine ? machine.Run(create) : create();
 
-    private void OnTimer() => Post(() =>
-    {
-        Machine.OnTimer(Now);
-        Execute();
-    });
-
-    private void Post(Action work) => _mailbox.Post(() =>
-    {
-        if (!_stopping.IsCancellationRequested)
+    private void OnTimer() =>
+        Post(() =>
         {
-            work();
-        }
-    });
+            Machine.OnTimer(Now);
+            Execute();
+        });
+
+    private void Post(Action work) =>
+        _mailbox.Post(() =>
+        {
+            if (!_stopping.IsCancellationRequested)
+            {
+                work();
+            }
+        });
 
     private void Send(IPEndPoint to, byte[] packet)
     {

@@ -15,7 +15,8 @@ internal sealed record LocalContent(
     IReadOnlyCollection<NodeNetwork> Networks,
     IReadOnlyCollection<NetworkTask> Tasks,
     IReadOnlyCollection<NetworkService> Services,
-    IReadOnlyCollection<NetworkHost> Hosts)
+    IReadOnlyCollection<NetworkHost> Hosts
+)
 {
     /// <summary>
     /// What an earlier run of the program knew about Docker Engines. Used in the first call, until the engines have sent their endpoints.

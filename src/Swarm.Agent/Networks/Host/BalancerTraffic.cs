@@ -28,7 +28,10 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
     /// <summary>Closes and opens services, and then counts their clients.</summary>
     /// <returns>The clients by service id.</returns>
     /// <exception cref="UncountedClientsException">The numbers are not known.</exception>
-    public async Task<Dictionary<string, ServiceTraffic>> MeasureAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
+    public async Task<Dictionary<string, ServiceTraffic>> MeasureAsync(
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -37,7 +40,10 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             // The kernel still drops the packets of waiting clients.
-            throw new UncountedClientsException([.. Describe(services, []).Where(static s => s.Value.IsClientWaiting).Select(static s => s.Key)], e);
+            throw new UncountedClientsException(
+                [.. Describe(services, []).Where(static s => s.Value.IsClientWaiting).Select(static s => s.Key)],
+                e
+            );
         }
     }
 
@@ -58,7 +64,8 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
 
             // Other errors, such as a port that another program uses, do not change which clients wait.
             _closed = report.Failures.FirstOrDefault(static f => f is FirewallException or not IOException) is { } failure
-                ? throw new IOException(failure.Message, failure) : closed;
+                ? throw new IOException(failure.Message, failure)
+                : closed;
         }
 
         HashSet<string> ids = [.. services.Select(static s => s.ServiceId)];
@@ -68,7 +75,8 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
     private Dictionary<string, ServiceTraffic> Describe(IReadOnlyList<ScaledService> services, Dictionary<string, long> open)
     {
         Dictionary<string, bool> noticed = networking.Clients.Take();
-        _waiting = _waiting.Where(w => !noticed.ContainsKey(w.Key) && time.GetElapsedTime(w.Value) < MaxPause)
+        _waiting = _waiting
+            .Where(w => !noticed.ContainsKey(w.Key) && time.GetElapsedTime(w.Value) < MaxPause)
             .Concat(noticed.Where(static n => n.Value).Select(n => KeyValuePair.Create(n.Key, time.GetTimestamp())))
             .ToDictionary(StringComparer.Ordinal);
         return services.ToDictionary(
@@ -81,6 +89,7 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
                 // A node that cannot notice clients must assume one. So the service keeps a task.
                 IsClientWaiting = noticed.GetValueOrDefault(s.ServiceId) || (s.ScalesToZero && !networking.Clients.IsComplete),
             },
-            StringComparer.Ordinal);
+            StringComparer.Ordinal
+        );
     }
 }

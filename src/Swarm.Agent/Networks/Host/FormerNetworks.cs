@@ -24,8 +24,8 @@ internal sealed class FormerNetworks
         using var links = new LinkClient();
         _found =
         [
-            .. FindOwners(owner, uplinks, links.GetLinks(), links.GetAddresses()).Select(static o =>
-                (o, HostSupport.CreateName(), new[] { new HostNetworking(), new HostNetworking() })),
+            .. FindOwners(owner, uplinks, links.GetLinks(), links.GetAddresses())
+                .Select(static o => (o, HostSupport.CreateName(), new[] { new HostNetworking(), new HostNetworking() })),
         ];
     }
 
@@ -38,17 +38,21 @@ internal sealed class FormerNetworks
     /// <param name="links">The links of the machine.</param>
     /// <param name="addresses">The addresses of the machine.</param>
     public static IReadOnlyList<string> FindOwners(
-        string owner, IPNetwork uplinks, IReadOnlyList<Link> links, IReadOnlyList<LinkAddress> addresses) =>
-    [
-        .. from address in addresses
-           where uplinks.Contains(address.Address)
-           join link in links on address.Link equals link.Index
-           where link.Kind == "veth"
-           let parts = link.Name.Split('-')
-           where parts.Length == 2 && parts[0] != owner && NodeNetworksOptions.IsCreatedOwner(parts[0])
-           group link by parts[0] into uplinksOfOwner
-           select uplinksOfOwner.Key,
-    ];
+        string owner,
+        IPNetwork uplinks,
+        IReadOnlyList<Link> links,
+        IReadOnlyList<LinkAddress> addresses
+    ) =>
+        [
+            .. from address in addresses
+            where uplinks.Contains(address.Address)
+            join link in links on address.Link equals link.Index
+            where link.Kind == "veth"
+            let parts = link.Name.Split('-')
+            where parts.Length == 2 && parts[0] != owner && NodeNetworksOptions.IsCreatedOwner(parts[0])
+            group link by parts[0] into uplinksOfOwner
+            select uplinksOfOwner.Key,
+        ];
 
     /// <summary>
     /// Removes the networks of nodes that do not run. Call it before the first network of this node is created, because both have the same

@@ -56,9 +56,10 @@ internal sealed class HostSupport : IDisposable
             range.Dispose();
             return Missing(
                 "another node on this machine already connects tasks to networks. One such node is sufficient: start the others with "
-                + "'swarmd --networks off'. In your own program, a second such node needs another value of NodeNetworksOptions.Uplinks, and a "
-                + "cluster with another data path port.",
-                own);
+                    + "'swarmd --networks off'. In your own program, a second such node needs another value of NodeNetworksOptions.Uplinks, and a "
+                    + "cluster with another data path port.",
+                own
+            );
         }
 
         try

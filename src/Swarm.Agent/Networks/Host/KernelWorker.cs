@@ -33,8 +33,13 @@ internal sealed class KernelWorker : IAsyncDisposable
     /// <param name="retryDelay">The delay after an unexpected error.</param>
     /// <param name="time">The clock for <paramref name="retryDelay"/>.</param>
     /// <param name="logger">Receives changes and errors.</param>
-    public KernelWorker(HostNetworking networking, Func<HostNetworks?> getDesired, TimeSpan retryDelay, TimeProvider time, ILogger logger) =>
-        (_networking, _getDesired, _retryDelay, _time, _logger) = (networking, getDesired, retryDelay, time, logger);
+    public KernelWorker(
+        HostNetworking networking,
+        Func<HostNetworks?> getDesired,
+        TimeSpan retryDelay,
+        TimeProvider time,
+        ILogger logger
+    ) => (_networking, _getDesired, _retryDelay, _time, _logger) = (networking, getDesired, retryDelay, time, logger);
 
     /// <summary>Called after each change of the kernel. Must return immediately.</summary>
     public Action OnApplied { get; init; } = static () => { };

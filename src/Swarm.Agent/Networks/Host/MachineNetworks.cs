@@ -35,7 +35,13 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <param name="time">The clock.</param>
     /// <param name="logger">Receives changes and errors.</param>
     public MachineNetworks(
-        NodeNetworksOptions options, HostSupport support, NetworkFollower follower, ILoggerFactory loggers, TimeProvider time, ILogger logger)
+        NodeNetworksOptions options,
+        HostSupport support,
+        NetworkFollower follower,
+        ILoggerFactory loggers,
+        TimeProvider time,
+        ILogger logger
+    )
     {
         (_options, _time, _state) = (options, time, new NodeState(options, time));
         _networking = support.Networking!;
@@ -50,7 +56,12 @@ internal sealed class MachineNetworks : IAsyncDisposable
         DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
         Containers = new ContainerHost(options, _state, _worker, _records.GetLinks, plugin, logger);
         _engines = ForeignEndpoints.Create(
-            options.DockerGossip, options.StateDirectory, OnEnginesChanged, new ThreadPoolMailboxFactory(time), loggers);
+            options.DockerGossip,
+            options.StateDirectory,
+            OnEnginesChanged,
+            new ThreadPoolMailboxFactory(time),
+            loggers
+        );
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
         {
             OnStopping = () =>
@@ -90,7 +101,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
         engine.Labels.Add(UnpublishedPortLabels.Create(ports));
 
         // The ports have labels of their own.
-        if (GetFailures().FirstOrDefault(f => !ports.Any(p => p.Reason.Length > 0 && f.Contains(p.Reason, StringComparison.Ordinal))) is { } failure)
+        if (
+            GetFailures().FirstOrDefault(f => !ports.Any(p => p.Reason.Length > 0 && f.Contains(p.Reason, StringComparison.Ordinal))) is
+            { } failure
+        )
         {
             engine.Labels[NetworkDrivers.ProblemLabel] = $"the networks of the node do not work completely: {failure.TrimEnd('.')}";
         }
@@ -142,7 +156,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
         await _reconciling.WaitAsync(cancellationToken);
         try
         {
-            IReadOnlyList<LocalTask> tasks = await Task.Run(() => _records.Restore(knownTaskIds?.ToHashSet(StringComparer.Ordinal)), cancellationToken);
+            IReadOnlyList<LocalTask> tasks = await Task.Run(
+                () => _records.Restore(knownTaskIds?.ToHashSet(StringComparer.Ordinal)),
+                cancellationToken
+            );
             if (!_state.IsStarted)
             {
                 // Later calls only remove tasks. The others are already there, or end at the same time.

@@ -78,10 +78,13 @@ internal sealed class NodeFiles(string directory)
 
     /// <summary>Reads the tasks with their own namespaces.</summary>
     public IReadOnlyList<ClusterTask> LoadTasks() =>
-    [
-        .. Directory.GetFiles(TasksPath).Where(static f => !f.EndsWith(Incomplete, StringComparison.Ordinal))
-            .Select(static f => Load(f, ClusterTask.Parser)).OfType<ClusterTask>(),
-    ];
+        [
+            .. Directory
+                .GetFiles(TasksPath)
+                .Where(static f => !f.EndsWith(Incomplete, StringComparison.Ordinal))
+                .Select(static f => Load(f, ClusterTask.Parser))
+                .OfType<ClusterTask>(),
+        ];
 
     /// <summary>Saves the networks and ports of a task.</summary>
     public void SaveTask(ClusterTask task)
@@ -96,9 +99,10 @@ internal sealed class NodeFiles(string directory)
     public void DeleteTask(string taskId) => File.Delete(PathOf(taskId));
 
     // Ids contain only letters and digits. The check prevents that another id leads to a file in another directory.
-    private string PathOf(string taskId) => taskId.Length > 0 && taskId.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
-        ? Path.Combine(TasksPath, taskId)
-        : throw new IOException($"'{taskId}' is not a valid task id");
+    private string PathOf(string taskId) =>
+        taskId.Length > 0 && taskId.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
+            ? Path.Combine(TasksPath, taskId)
+            : throw new IOException($"'{taskId}' is not a valid task id");
 
     // A file that is damaged or that the disk cannot read is treated like a missing file. So the tasks of the other files keep their connections,
     // and the managers send the content again.
@@ -118,7 +122,17 @@ internal sealed class NodeFiles(string directory)
     private static void Write(string path, byte[] bytes, UnixFileMode mode)
     {
         string temporary = path + Incomplete;
-        using (var file = new FileStream(temporary, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = mode }))
+        using (
+            var file = new FileStream(
+                temporary,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.Create,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = mode,
+                }
+            )
+        )
         {
             file.Write(bytes);
         }

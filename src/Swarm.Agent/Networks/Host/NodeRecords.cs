@@ -65,8 +65,13 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
                 Try(() => Delete(id));
             }
 
-            tasks.AddRange(Files.LoadTasks().Where(t => known?.Contains(t.Id) != false && namespaces.Exists(t.Id))
-                .Select(t => LocalTask.Create(t, namespaces.GetName(t.Id))).OfType<LocalTask>());
+            tasks.AddRange(
+                Files
+                    .LoadTasks()
+                    .Where(t => known?.Contains(t.Id) != false && namespaces.Exists(t.Id))
+                    .Select(t => LocalTask.Create(t, namespaces.GetName(t.Id)))
+                    .OfType<LocalTask>()
+            );
         });
         return tasks;
     }
@@ -84,7 +89,12 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             }
 
             var status = new NodeStatus { Addr = $"{state.Address}" };
-            var settings = new Node { Id = node.Id, VXLANUDPPort = node.VXLANUDPPort, Status = status };
+            var settings = new Node
+            {
+                Id = node.Id,
+                VXLANUDPPort = node.VXLANUDPPort,
+                Status = status,
+            };
             if (!settings.Equals(_settings))
             {
                 Files.SaveNode(settings);
@@ -102,16 +112,17 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
     }
 
     /// <summary>Deletes the namespaces of all tasks, and all files.</summary>
-    public void Clear() => Try(() =>
-    {
-        foreach (string task in namespaces.GetTasks())
+    public void Clear() =>
+        Try(() =>
         {
-            namespaces.Delete(task);
-        }
+            foreach (string task in namespaces.GetTasks())
+            {
+                namespaces.Delete(task);
+            }
 
-        Files.Clear();
-        (_saved, _settings) = (null, null);
-    });
+            Files.Clear();
+            (_saved, _settings) = (null, null);
+        });
 
     /// <summary>Reads the settings of the machine again, saves the content of the networks, and logs new problems.</summary>
     public void Maintain()
@@ -129,7 +140,8 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             {
                 problems.Add(
                     $"tasks of other nodes cannot reach this node: this machine does not have the address {address}. Set its own address for "
-                    + "traffic between tasks with --data-path-addr.");
+                        + "traffic between tasks with --data-path-addr."
+                );
             }
 
             if (state.GetContent() is { } content && !content.Equals(_saved))
@@ -189,7 +201,9 @@ internal sealed class HostLinks : IDisposable
     /// <returns>The size in bytes. 1,500 for the loopback link, and if the machine does not have the address itself.</returns>
     public int GetMtu(IPAddress address)
     {
-        if (IPAddress.IsLoopback(address) || _links.GetAddresses().FirstOrDefault(a => a.Address.Equals(address)) is not { Link: > 0 } found)
+        if (
+            IPAddress.IsLoopback(address) || _links.GetAddresses().FirstOrDefault(a => a.Address.Equals(address)) is not { Link: > 0 } found
+        )
         {
             return DefaultMtu;
         }

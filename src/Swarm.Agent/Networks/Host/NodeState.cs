@@ -62,7 +62,9 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     public bool IsKernelUnknown => Read(() => _hasKernelState && _empty is null && !CanApply);
 
     // Without keys, encrypted networks would lose their tunnels. After a restart, the keys arrive with the first session.
-    private bool CanApply => IsStarted && IsKnown
+    private bool CanApply =>
+        IsStarted
+        && IsKnown
         && (_hasKeys || !_content.Networks.Any(static n => n.Network.GetOption(NetworkObjects.EncryptedOption) is not null));
 
     private bool IsKnown => _content.IsKnown && _settings.NodeId.Length > 0 && !_settings.Address.Equals(IPAddress.None);
@@ -170,9 +172,14 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
             return new LocalContent(
                 _settings.Address,
                 [.. _content.Networks.Where(static n => n.BalancerAddresses.Count > 0 && n.Network.GetDriver() == NetworkObjects.Overlay)],
-                [.. _content.Tasks.Where(t => t.NodeId == _settings.NodeId).Select(t => _settings.StoppingTasks.Contains(t.Id) ? ToDraining(t) : t)],
+                [
+                    .. _content
+                        .Tasks.Where(t => t.NodeId == _settings.NodeId)
+                        .Select(t => _settings.StoppingTasks.Contains(t.Id) ? ToDraining(t) : t),
+                ],
                 [.. _content.Services],
-                [.. _content.Hosts.Where(h => h.Id != _settings.NodeId)])
+                [.. _content.Hosts.Where(h => h.Id != _settings.NodeId)]
+            )
             {
                 Engines = [.. _content.GetEngines()],
             };
@@ -245,8 +252,11 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         lock (_gate)
         {
             IReadOnlyList<VxlanKey> selected = NetworkKeys.Select(keys);
-            bool isSame = selected.Count == _settings.Keys.Count
-                && selected.Zip(_settings.Keys).All(static k => k.First.Tag == k.Second.Tag && k.First.Value.Span.SequenceEqual(k.Second.Value.Span));
+            bool isSame =
+                selected.Count == _settings.Keys.Count
+                && selected
+                    .Zip(_settings.Keys)
+                    .All(static k => k.First.Tag == k.Second.Tag && k.First.Value.Span.SequenceEqual(k.Second.Value.Span));
             _settings = isSame ? _settings : _settings with { Keys = selected };
             _hasKeys = true;
         }
@@ -339,9 +349,13 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// A task that needs the final address of the balancer, or null. The managers release this address with the last task of the node, and
     /// assign another one for the next task. That task can arrive before the new address. But the content has it only after the new address.
     /// </param>
-    public NodeNetwork? FindUsableNetwork(string id, string? taskId) => Read(() =>
-        _content.FindNetwork(id) is { BalancerAddresses.Count: > 0 } network
-        && (taskId is null || _content.FindTask(taskId)?.Networks.Any(n => n.NetworkId == id) == true) ? network : null);
+    public NodeNetwork? FindUsableNetwork(string id, string? taskId) =>
+        Read(() =>
+            _content.FindNetwork(id) is { BalancerAddresses.Count: > 0 } network
+            && (taskId is null || _content.FindTask(taskId)?.Networks.Any(n => n.NetworkId == id) == true)
+                ? network
+                : null
+        );
 
     /// <summary>
     /// Lets <see cref="WaitAsync"/> check its conditions again. Only the content, the id of the node and the start matter for them, and things outside
@@ -393,12 +407,13 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     // The rules of encrypted networks depend on the address and the port, so they are necessary to find these rules.
-    private void SetEmpty() => _empty = new HostNetworks(_settings.Address.Equals(IPAddress.None) ? IPAddress.Loopback : _settings.Address, [])
-    {
-        Owner = _settings.Owner,
-        TunnelPort = _settings.TunnelPort,
-        Uplinks = _settings.Uplinks,
-    };
+    private void SetEmpty() =>
+        _empty = new HostNetworks(_settings.Address.Equals(IPAddress.None) ? IPAddress.Loopback : _settings.Address, [])
+        {
+            Owner = _settings.Owner,
+            TunnelPort = _settings.TunnelPort,
+            Uplinks = _settings.Uplinks,
+        };
 
     private T Read<T>(Func<T> read)
     {

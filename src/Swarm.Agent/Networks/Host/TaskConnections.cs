@@ -17,8 +17,15 @@ namespace Swarm.Networking.Agent.Host;
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives events.</param>
 internal sealed class TaskConnections(
-    NodeNetworksOptions options, NodeState state, TaskNamespaces namespaces, NodeRecords records, KernelWorker worker, ContainerHost containers,
-    TimeProvider time, ILogger logger)
+    NodeNetworksOptions options,
+    NodeState state,
+    TaskNamespaces namespaces,
+    NodeRecords records,
+    KernelWorker worker,
+    ContainerHost containers,
+    TimeProvider time,
+    ILogger logger
+)
 {
     /// <summary>Called when the node no longer sends new connections to a task. Must return immediately.</summary>
     public required Action OnStopping { get; init; }
@@ -45,7 +52,8 @@ internal sealed class TaskConnections(
                     records.Files.SaveTask(task);
                     namespaces.Create(task.Id);
                 },
-                cancellationToken);
+                cancellationToken
+            );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -60,7 +68,10 @@ internal sealed class TaskConnections(
             string reason = state.Problems.FirstOrDefault(p => p.Contains(name, StringComparison.Ordinal))
                 ?? report.Failures.Select(static f => f.Message).FirstOrDefault()
                 ?? "the node does not know its networks yet";
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"the task is not connected to the network {name}: {reason}");
+            throw new TaskControllerException(
+                TaskControllerErrorKind.Temporary,
+                $"the task is not connected to the network {name}: {reason}"
+            );
         }
 
         return new TaskNamespace(namespaces.GetPath(task.Id), records.Files.ResolvConf);
@@ -76,7 +87,13 @@ internal sealed class TaskConnections(
         await worker.ApplyAsync().WaitAsync(cancellationToken);
 
         // Without a manager, the other nodes do not know that the task stops. Then a wait has no effect.
-        if (!await state.WaitAsync(() => state.IsDrained(taskId) || containers.Manager.Current is null, options.MaxDrainWait, cancellationToken))
+        if (
+            !await state.WaitAsync(
+                () => state.IsDrained(taskId) || containers.Manager.Current is null,
+                options.MaxDrainWait,
+                cancellationToken
+            )
+        )
         {
             NetworksLog.NotDrained(logger, taskId, $"{options.MaxDrainWait.TotalSeconds:0.###} s");
         }

@@ -82,11 +82,18 @@ internal sealed class TaskNamespaces(string owner)
             using NetworkNamespace ns = NetworkNamespace.OpenNamed(task.Namespace);
             using LinkClient client = ns.Run(static () => new LinkClient());
             HashSet<string> links = [.. client.GetLinks().Where(static l => l.IsUp).Select(static l => l.Name)];
-            return task.Networks.Where((_, index) => !links.Contains(LocalTask.GetInterface(index))).Select(static n => n.Id).FirstOrDefault();
+            return task
+                .Networks.Where((_, index) => !links.Contains(LocalTask.GetInterface(index)))
+                .Select(static n => n.Id)
+                .FirstOrDefault();
         }
         catch (NetlinkException e)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"the network namespace of task {task.Id} is missing: {e.Message}", e);
+            throw new TaskControllerException(
+                TaskControllerErrorKind.Temporary,
+                $"the network namespace of task {task.Id} is missing: {e.Message}",
+                e
+            );
         }
     }
 }

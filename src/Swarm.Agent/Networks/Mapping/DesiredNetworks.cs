@@ -29,7 +29,11 @@ internal sealed class DesiredNetworks
     /// <param name="containers">The containers of this node.</param>
     /// <returns>The desired state. The same object as before if nothing has changed.</returns>
     public HostNetworks Create(
-        NetworkContent content, NodeSettings settings, IEnumerable<LocalTask> tasks, IEnumerable<ContainerEndpoint> containers)
+        NetworkContent content,
+        NodeSettings settings,
+        IEnumerable<LocalTask> tasks,
+        IEnumerable<ContainerEndpoint> containers
+    )
     {
         var unreachable = new List<string>();
         Dictionary<string, IPAddress> hosts = GetHosts(content, settings, unreachable);
@@ -41,14 +45,17 @@ internal sealed class DesiredNetworks
 
         // Without networks, nodes do not need to reach each other.
         Problems = networks.Count > 0 ? [.. unreachable, .. problems] : problems;
-        _last = UnchangedParts.Reuse(_last, new HostNetworks(settings.Address, networks)
-        {
-            Owner = settings.Owner,
-            TunnelPort = settings.TunnelPort,
-            Keys = settings.Keys,
-            Uplinks = settings.Uplinks,
-            DnsServers = settings.DnsServers,
-        });
+        _last = UnchangedParts.Reuse(
+            _last,
+            new HostNetworks(settings.Address, networks)
+            {
+                Owner = settings.Owner,
+                TunnelPort = settings.TunnelPort,
+                Keys = settings.Keys,
+                Uplinks = settings.Uplinks,
+                DnsServers = settings.DnsServers,
+            }
+        );
         return _last;
     }
 
@@ -57,7 +64,8 @@ internal sealed class DesiredNetworks
     {
         var networks = new List<OverlayNetwork>();
         var ports = new PublishedPortMapping(problems);
-        HashSet<uint> numbers = [], uplinks = [];
+        HashSet<uint> numbers = [],
+            uplinks = [];
         foreach (NetworkMapping input in inputs)
         {
             if (FindProblem(input, settings, numbers) is { } problem)
@@ -76,32 +84,44 @@ internal sealed class DesiredNetworks
 
             problems.Add(
                 $"tasks in the network {input.Name} cannot reach the outside, and its ports are not published: the range {settings.Uplinks} for "
-                + "links is too small. Use a larger range in NodeNetworksOptions.Uplinks.");
-            networks.Add(network with { HasUplink = false, Endpoints = [.. network.Endpoints.Select(static e => e with { IsDefaultRoute = false })] });
+                    + "links is too small. Use a larger range in NodeNetworksOptions.Uplinks."
+            );
+            networks.Add(
+                network with
+                {
+                    HasUplink = false,
+                    Endpoints = [.. network.Endpoints.Select(static e => e with { IsDefaultRoute = false })],
+                }
+            );
         }
 
         return networks;
     }
 
-    private static string? FindProblem(NetworkMapping input, NodeSettings settings, HashSet<uint> numbers) => input.Network.GetVxlanId() switch
-    {
-        0 => "the managers have not assigned a VXLAN number to it",
-        _ when input.Network.GetOption(NetworkObjects.EncryptedOption) is not null && settings.Keys.Count == 0 =>
-            "it is encrypted, but the managers have not sent keys for it",
-        var number => numbers.Add(number) ? null : $"another network also has the VXLAN number {number}",
-    };
+    private static string? FindProblem(NetworkMapping input, NodeSettings settings, HashSet<uint> numbers) =>
+        input.Network.GetVxlanId() switch
+        {
+            0 => "the managers have not assigned a VXLAN number to it",
+            _ when input.Network.GetOption(NetworkObjects.EncryptedOption) is not null && settings.Keys.Count == 0 =>
+                "it is encrypted, but the managers have not sent keys for it",
+            var number => numbers.Add(number) ? null : $"another network also has the VXLAN number {number}",
+        };
 
     private static Dictionary<string, IPAddress> GetHosts(NetworkContent content, NodeSettings settings, List<string> problems)
     {
         var hosts = new Dictionary<string, IPAddress>(StringComparer.Ordinal);
         foreach (NetworkHost host in content.AllHosts.Where(h => h.Id != settings.NodeId))
         {
-            if (!IPAddress.TryParse(host.Address, out IPAddress? address) || address.AddressFamily != settings.Address.AddressFamily
-                || (IPAddress.IsLoopback(address) && !IPAddress.IsLoopback(settings.Address)))
+            if (
+                !IPAddress.TryParse(host.Address, out IPAddress? address)
+                || address.AddressFamily != settings.Address.AddressFamily
+                || (IPAddress.IsLoopback(address) && !IPAddress.IsLoopback(settings.Address))
+            )
             {
                 problems.Add(
                     $"the tasks of node {host.Id} cannot be reached from this node: its address for traffic between tasks is {host.Address}, and "
-                    + $"the address of this node is {settings.Address}. Set the addresses with --data-path-addr.");
+                        + $"the address of this node is {settings.Address}. Set the addresses with --data-path-addr."
+                );
             }
             else if (!address.Equals(settings.Address))
             {
@@ -113,7 +133,10 @@ internal sealed class DesiredNetworks
     }
 
     private static SortedDictionary<string, NetworkMapping> GetInputs(
-        NetworkContent content, NodeSettings settings, Dictionary<string, IPAddress> hosts)
+        NetworkContent content,
+        NodeSettings settings,
+        Dictionary<string, IPAddress> hosts
+    )
     {
         var inputs = new SortedDictionary<string, NetworkMapping>(StringComparer.Ordinal);
         foreach (NodeNetwork network in content.Networks.Where(static n => n.Network.GetDriver() == NetworkObjects.Overlay))
@@ -126,18 +149,27 @@ internal sealed class DesiredNetworks
         }
 
         AddItems(inputs, content.AllTasks, static t => t.Networks, static (input, task, at) => input.Tasks.Add((task, at)));
-        AddItems(inputs, content.Services, static s => s.VirtualAddresses, static (input, service, at) => input.Services.Add((service, at)));
+        AddItems(
+            inputs,
+            content.Services,
+            static s => s.VirtualAddresses,
+            static (input, service, at) => input.Services.Add((service, at))
+        );
         AddItems(
             inputs,
             content.AllHosts.Where(h => h.Id != settings.NodeId),
             static h => h.Balancers,
-            static (input, host, at) => input.OtherBalancers.Add((host, at)));
+            static (input, host, at) => input.OtherBalancers.Add((host, at))
+        );
         return inputs;
     }
 
     private static void AddItems<T>(
-        SortedDictionary<string, NetworkMapping> inputs, IEnumerable<T> items, Func<T, IEnumerable<NetworkAddresses>> getNetworks,
-        Action<NetworkMapping, T, NetworkAddresses> add)
+        SortedDictionary<string, NetworkMapping> inputs,
+        IEnumerable<T> items,
+        Func<T, IEnumerable<NetworkAddresses>> getNetworks,
+        Action<NetworkMapping, T, NetworkAddresses> add
+    )
     {
         foreach (T item in items)
         {
@@ -158,13 +190,15 @@ internal sealed class DesiredNetworks
         {
             if (inputs.TryGetValue(container.NetworkId, out NetworkMapping? input))
             {
-                input.Endpoints.Add(new OverlayEndpoint(container.Owner, container.Namespace, container.Addresses)
-                {
-                    Interface = container.Link,
-                    IsExternal = true,
-                    HasDnsServer = container.HasDnsServer,
-                    IsDefaultRoute = input is { IsIngress: true, IsInternal: false },
-                });
+                input.Endpoints.Add(
+                    new OverlayEndpoint(container.Owner, container.Namespace, container.Addresses)
+                    {
+                        Interface = container.Link,
+                        IsExternal = true,
+                        HasDnsServer = container.HasDnsServer,
+                        IsDefaultRoute = input is { IsIngress: true, IsInternal: false },
+                    }
+                );
                 input.CapturedDnsServers.UnionWith(container.DnsServers);
             }
         }
@@ -181,11 +215,13 @@ internal sealed class DesiredNetworks
             {
                 if (inputs.TryGetValue(task.Networks[i].Id, out NetworkMapping? input))
                 {
-                    input.Endpoints.Add(new OverlayEndpoint(task.Id, task.Namespace, task.Networks[i].Addresses)
-                    {
-                        Interface = LocalTask.GetInterface(i),
-                        IsDefaultRoute = input == outside,
-                    });
+                    input.Endpoints.Add(
+                        new OverlayEndpoint(task.Id, task.Namespace, task.Networks[i].Addresses)
+                        {
+                            Interface = LocalTask.GetInterface(i),
+                            IsDefaultRoute = input == outside,
+                        }
+                    );
                 }
             }
 

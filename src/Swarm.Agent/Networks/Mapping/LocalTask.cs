@@ -19,13 +19,25 @@ internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<Loca
     {
         LocalTaskNetwork[] networks =
         [
-            .. task.Networks.Where(static n => n.Network is not null && !n.Network.IsNodeLocal() && n.Addresses.Count > 0)
-                .Select(static n => new LocalTaskNetwork(n.Network.Id, [.. n.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()])),
+            .. task
+                .Networks.Where(static n => n.Network is not null && !n.Network.IsNodeLocal() && n.Addresses.Count > 0)
+                .Select(static n => new LocalTaskNetwork(
+                    n.Network.Id,
+                    [.. n.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()]
+                )),
         ];
-        return networks.Length == 0 ? null : new LocalTask(task.Id, namespaceName, networks,
-        [
-            .. (task.Endpoint?.Ports ?? []).Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.PublishedPort != 0),
-        ]);
+        return networks.Length == 0
+            ? null
+            : new LocalTask(
+                task.Id,
+                namespaceName,
+                networks,
+                [
+                    .. (task.Endpoint?.Ports ?? []).Where(static p =>
+                        p.PublishMode == PortConfig.Types.PublishMode.Host && p.PublishedPort != 0
+                    ),
+                ]
+            );
     }
 
     /// <summary>Gets the name of the link to a network.</summary>

@@ -85,7 +85,8 @@ internal sealed class NetworkContent
 
     /// <summary>Gets the Docker Engines and their containers.</summary>
     public IEnumerable<NetworkChange> GetEngines() =>
-        _engines.Hosts.Values.Select(static h => new NetworkChange { Host = h })
+        _engines
+            .Hosts.Values.Select(static h => new NetworkChange { Host = h })
             .Concat(_engines.Tasks.Values.Select(static t => new NetworkChange { Task = t }));
 
     /// <summary>Creates a message with the complete content of the managers, followed by the Docker Engines and their containers.</summary>

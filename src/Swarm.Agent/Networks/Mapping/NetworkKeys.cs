@@ -20,7 +20,8 @@ internal static class NetworkKeys
         [
             .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Ipsec && k.Key.Length is 16 or 24 or 32)
                 .OrderBy(static k => k.LamportTime)
-                .Select(static k => new VxlanKey(unchecked((uint)k.LamportTime), k.Key.Memory)).DistinctBy(static k => k.Tag),
+                .Select(static k => new VxlanKey(unchecked((uint)k.LamportTime), k.Key.Memory))
+                .DistinctBy(static k => k.Tag),
         ];
         return found.Length < 2 ? found : [found[1], found[0], .. found[2..]];
     }

@@ -89,8 +89,10 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     public bool IsNeeded => Endpoints.Count > 0 || (IsIngress && Services.Exists(static s => s.Service.Ports.Count > 0));
 
     /// <summary>The ranges in which this node's balancer has an address: at most one for IPv4 and one for IPv6.</summary>
-    public IPNetwork[] Subnets => field ??=
-        [.. definition.Network.GetSubnets().Where(s => Balancer.Any(s.Contains)).DistinctBy(static s => s.BaseAddress.AddressFamily)];
+    public IPNetwork[] Subnets =>
+        field ??= [
+            .. definition.Network.GetSubnets().Where(s => Balancer.Any(s.Contains)).DistinctBy(static s => s.BaseAddress.AddressFamily),
+        ];
 
     /// <summary>Checks whether a text can be the name of a service or task, also after <c>tasks.</c>.</summary>
     private static bool IsDnsName(string text) => text.Length is > 0 and <= MaxNameLength && text != "." && DnsName.IsValid(text);
@@ -198,18 +200,22 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             string name = IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
 
             // The id becomes a part of rules.
-            bool isOnDemand = service.ScalesToZero && service.Id.Length is > 0 and <= MaxIdLength && service.Id.All(char.IsAsciiLetterOrDigit);
-            services.Add(new OverlayService(
-                name,
-                claims.Claim($"service {service.Id}", Parse(at.Addresses)),
-                _backends.GetValueOrDefault(service.Id) ?? (IReadOnlyList<OverlayBackend>)[])
-            {
-                Aliases = [.. at.Aliases.Where(IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
-                Group = service.Stack,
-                Id = service.Id,
-                IsOnDemand = isOnDemand,
-                IsClosed = isOnDemand && settings.ClosedServices.Contains(service.Id),
-            });
+            bool isOnDemand =
+                service.ScalesToZero && service.Id.Length is > 0 and <= MaxIdLength && service.Id.All(char.IsAsciiLetterOrDigit);
+            services.Add(
+                new OverlayService(
+                    name,
+                    claims.Claim($"service {service.Id}", Parse(at.Addresses)),
+                    _backends.GetValueOrDefault(service.Id) ?? (IReadOnlyList<OverlayBackend>)[]
+                )
+                {
+                    Aliases = [.. at.Aliases.Where(IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
+                    Group = service.Stack,
+                    Id = service.Id,
+                    IsOnDemand = isOnDemand,
+                    IsClosed = isOnDemand && settings.ClosedServices.Contains(service.Id),
+                }
+            );
         }
 
         foreach (LocalTask task in TasksWithPorts)
@@ -250,8 +256,11 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             bool hasName = task.ServiceId.Length > 0 && GetsConnections(task);
             string[] own =
             [
-                .. aliases.Prepend(task.Hostname).Prepend(hasName ? "" : NameOf(task))
-                    .Where(n => IsDnsName(n) && !taken.Contains(n)).Distinct(StringComparer.OrdinalIgnoreCase),
+                .. aliases
+                    .Prepend(task.Hostname)
+                    .Prepend(hasName ? "" : NameOf(task))
+                    .Where(n => IsDnsName(n) && !taken.Contains(n))
+                    .Distinct(StringComparer.OrdinalIgnoreCase),
             ];
             if (own.Length > 0)
             {
@@ -278,8 +287,14 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     private int GetMtu()
     {
         // As in Docker Engines, the option contains the size of packets between the nodes.
-        int link = int.TryParse(Network.GetOption(NetworkObjects.MtuOption), NumberStyles.None, CultureInfo.InvariantCulture, out int requested)
-            ? requested : settings.LinkMtu;
+        int link = int.TryParse(
+            Network.GetOption(NetworkObjects.MtuOption),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out int requested
+        )
+            ? requested
+            : settings.LinkMtu;
         bool hasIPv6 = Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6);
         return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinMtu + MaxMoreHeaders : MinMtu, MaxMtu);
     }

@@ -23,7 +23,8 @@ internal static class UnchangedParts
 
         Dictionary<uint, OverlayNetwork> known = last.Networks.ToDictionary(static n => n.Id);
         OverlayNetwork[] networks = [.. current.Networks.Select(n => known.TryGetValue(n.Id, out OverlayNetwork? old) ? Reuse(old, n) : n)];
-        bool isSame = networks.SequenceEqual(last.Networks, ReferenceEqualityComparer.Instance)
+        bool isSame =
+            networks.SequenceEqual(last.Networks, ReferenceEqualityComparer.Instance)
             && last.Keys.SequenceEqual(current.Keys)
             && (last.DnsServers ?? []).SequenceEqual(current.DnsServers ?? [])
             && last == current with { Networks = last.Networks, Keys = last.Keys, DnsServers = last.DnsServers };
@@ -34,10 +35,13 @@ internal static class UnchangedParts
     {
         Dictionary<string, OverlayService> known = last.Services.ToDictionary(static s => s.Name, StringComparer.Ordinal);
         OverlayService[] services =
-            [.. current.Services.Select(s => known.TryGetValue(s.Name, out OverlayService? old) && AreEqual(old, s) ? old : s)];
+        [
+            .. current.Services.Select(s => known.TryGetValue(s.Name, out OverlayService? old) && AreEqual(old, s) ? old : s),
+        ];
 
         // Records compare lists by reference. So the lists are compared separately, and all other properties together.
-        bool isSame = services.SequenceEqual(last.Services, ReferenceEqualityComparer.Instance)
+        bool isSame =
+            services.SequenceEqual(last.Services, ReferenceEqualityComparer.Instance)
             && last.Subnets.SequenceEqual(current.Subnets)
             && last.BalancerAddresses.SequenceEqual(current.BalancerAddresses)
             && AreEqual(last.Endpoints, current.Endpoints, AreEqual)
@@ -45,11 +49,18 @@ internal static class UnchangedParts
             && AreEqual(last.Names, current.Names, AreEqual)
             && last.Ports.SequenceEqual(current.Ports)
             && last.CapturedDnsServers.SequenceEqual(current.CapturedDnsServers)
-            && last == current with
-            {
-                Subnets = last.Subnets, BalancerAddresses = last.BalancerAddresses, Endpoints = last.Endpoints, Peers = last.Peers,
-                Services = last.Services, Names = last.Names, Ports = last.Ports, CapturedDnsServers = last.CapturedDnsServers,
-            };
+            && last
+                == current with
+                {
+                    Subnets = last.Subnets,
+                    BalancerAddresses = last.BalancerAddresses,
+                    Endpoints = last.Endpoints,
+                    Peers = last.Peers,
+                    Services = last.Services,
+                    Names = last.Names,
+                    Ports = last.Ports,
+                    CapturedDnsServers = last.CapturedDnsServers,
+                };
         return isSame ? last : current with { Services = services };
     }
 

@@ -44,7 +44,14 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
         return ports;
     }
 
-    private void Add(List<PublishedPort> ports, PortConfig? port, string service, bool isLocal, string hostAddress, bool isTranslated = false)
+    private void Add(
+        List<PublishedPort> ports,
+        PortConfig? port,
+        string service,
+        bool isLocal,
+        string hostAddress,
+        bool isTranslated = false
+    )
     {
         if (port is null || port.PublishedPort is 0 or > ushort.MaxValue || port.TargetPort is 0 or > ushort.MaxValue)
         {
@@ -65,16 +72,20 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
         }
         else if (!_ports.Add((protocol, port.PublishedPort)))
         {
-            problems.Add($"port {text} is not published for {service}: another service or task of this node already uses it. Publish another port.");
+            problems.Add(
+                $"port {text} is not published for {service}: another service or task of this node already uses it. Publish another port."
+            );
         }
         else
         {
-            ports.Add(new PublishedPort(protocol, (ushort)port.PublishedPort, service, (ushort)port.TargetPort)
-            {
-                IsLocal = isLocal,
-                IsTranslated = isTranslated,
-                HostAddress = address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address,
-            });
+            ports.Add(
+                new PublishedPort(protocol, (ushort)port.PublishedPort, service, (ushort)port.TargetPort)
+                {
+                    IsLocal = isLocal,
+                    IsTranslated = isTranslated,
+                    HostAddress = address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address,
+                }
+            );
         }
     }
 }

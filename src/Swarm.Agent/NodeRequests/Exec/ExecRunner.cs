@@ -18,7 +18,12 @@ namespace Swarm.Agent.Requests;
 /// <param name="logger">Receives errors.</param>
 /// <param name="stopping">Cancelled when the agent stops. This ends all programs.</param>
 internal sealed partial class ExecRunner(
-    SwarmAgentOptions options, Func<IEnumerable<TaskRunner>> getRunning, IRpcConnector connector, ILogger logger, CancellationToken stopping)
+    SwarmAgentOptions options,
+    Func<IEnumerable<TaskRunner>> getRunning,
+    IRpcConnector connector,
+    ILogger logger,
+    CancellationToken stopping
+)
 {
     private int _running;
 
@@ -31,8 +36,9 @@ internal sealed partial class ExecRunner(
         try
         {
             await using IRpcConnection connection = connector.Connect(manager, SwarmAgentOptions.ManagerServerName);
-            using AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call =
-                new NodeRequests.NodeRequestsClient(connection.Invoker).ServeExec(cancellationToken: stopping);
+            using AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call = new NodeRequests.NodeRequestsClient(
+                connection.Invoker
+            ).ServeExec(cancellationToken: stopping);
             await call.RequestStream.WriteAsync(new ServeExecRequest { ExecId = execId });
             if (await call.ResponseStream.MoveNext(stopping) && call.ResponseStream.Current.Start is { } start)
             {
@@ -89,16 +95,19 @@ internal sealed partial class ExecRunner(
     }
 
     // Returns null if the program can start.
-    private string? FindRejection(string taskId, TaskRunner? task) => task switch
-    {
-        _ when options.MaxExecs == 0 => "this node does not allow programs in its tasks",
-        _ when _running > options.MaxExecs => $"this node already runs {options.MaxExecs} programs for clients, which is the maximum. End one first",
-        null => $"task {taskId} does not run on this node any longer",
-        { ControllerDecided.IsCompleted: false } =>
-            $"task {taskId} is not ready yet, because the node still removes the leftovers of old tasks. Try again later",
-        { Controller: not ITaskExecSource } => $"tasks of the runtime '{RuntimePlugins.NameOf(task.Core.Task)}' cannot run more programs",
-        _ => null,
-    };
+    private string? FindRejection(string taskId, TaskRunner? task) =>
+        task switch
+        {
+            _ when options.MaxExecs == 0 => "this node does not allow programs in its tasks",
+            _ when _running > options.MaxExecs =>
+                $"this node already runs {options.MaxExecs} programs for clients, which is the maximum. End one first",
+            null => $"task {taskId} does not run on this node any longer",
+            { ControllerDecided.IsCompleted: false } =>
+                $"task {taskId} is not ready yet, because the node still removes the leftovers of old tasks. Try again later",
+            { Controller: not ITaskExecSource } =>
+                $"tasks of the runtime '{RuntimePlugins.NameOf(task.Core.Task)}' cannot run more programs",
+            _ => null,
+        };
 
     private async Task RejectAsync(AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call, string rejection)
     {
@@ -109,7 +118,11 @@ internal sealed partial class ExecRunner(
         }
     }
 
-    [LoggerMessage(EventId = 141, EventName = "ExecInterrupted", Level = LogLevel.Debug,
-        Message = "A program that a client started in a task was interrupted: {Reason}")]
+    [LoggerMessage(
+        EventId = 141,
+        EventName = "ExecInterrupted",
+        Level = LogLevel.Debug,
+        Message = "A program that a client started in a task was interrupted: {Reason}"
+    )]
     private static partial void LogEnded(ILogger logger, string reason);
 }

@@ -33,7 +33,9 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
             while (await exec.ReadOutputAsync(_disconnected.Token) is { } chunk)
             {
                 ByteString data = UnsafeByteOperations.UnsafeWrap(chunk.Data);
-                await SendAsync(chunk.Stream == LogStream.Stderr ? new ExecResponse { ErrorOutput = data } : new ExecResponse { Output = data });
+                await SendAsync(
+                    chunk.Stream == LogStream.Stderr ? new ExecResponse { ErrorOutput = data } : new ExecResponse { Output = data }
+                );
             }
 
             await SendAsync(new ExecResponse { ExitCode = await exec.WaitAsync(_disconnected.Token) });
@@ -86,8 +88,7 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
     // While the program does not read its input, this loop does not notice the end of the call. The writes of the other direction do.
     private async Task WriteInputAsync(ReadOnlyMemory<byte> data)
     {
-        using ITimer timer = mailbox.Time.CreateTimer(
-            _ => mailbox.Post(CheckClient), null, CheckInterval, CheckInterval);
+        using ITimer timer = mailbox.Time.CreateTimer(_ => mailbox.Post(CheckClient), null, CheckInterval, CheckInterval);
         await exec.WriteInputAsync(data, _disconnected.Token);
     }
 

@@ -23,7 +23,8 @@ internal sealed partial class ImageRunner(
     IRpcConnector connector,
     Mailbox mailbox,
     ILogger logger,
-    CancellationToken stopping)
+    CancellationToken stopping
+)
 {
     private const int MaxBufferedBytes = 1024 * 1024;
 
@@ -37,8 +38,9 @@ internal sealed partial class ImageRunner(
         try
         {
             await using IRpcConnection connection = connector.Connect(manager, SwarmAgentOptions.ManagerServerName);
-            using AsyncDuplexStreamingCall<ServeImagesRequest, NodeImagesRequest> call =
-                new NodeRequests.NodeRequestsClient(connection.Invoker).ServeImages(cancellationToken: stopping);
+            using AsyncDuplexStreamingCall<ServeImagesRequest, NodeImagesRequest> call = new NodeRequests.NodeRequestsClient(
+                connection.Invoker
+            ).ServeImages(cancellationToken: stopping);
             await call.RequestStream.WriteAsync(new ServeImagesRequest { ImagesId = imagesId });
             if (await call.ResponseStream.MoveNext(stopping))
             {
@@ -82,7 +84,10 @@ internal sealed partial class ImageRunner(
             NodeImagesRequest.RequestOneofCase.List => await images.ListAsync(request.List.Name, request.List.WithLayers, stopping),
             NodeImagesRequest.RequestOneofCase.Remove => await images.RemoveAsync(request.Remove.Name, request.Remove.Force, stopping),
             NodeImagesRequest.RequestOneofCase.Load => await LoadAsync(images, requests),
-            _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node runs an older version, which does not support the request"),
+            _ => throw new SwarmException(
+                SwarmErrorCode.Unimplemented,
+                "this node runs an older version, which does not support the request"
+            ),
         };
     }
 
@@ -131,7 +136,11 @@ internal sealed partial class ImageRunner(
         throw new OperationCanceledException("the client has disconnected before the end of the archive");
     }
 
-    [LoggerMessage(EventId = 144, EventName = "ImagesInterrupted", Level = LogLevel.Debug,
-        Message = "A request of a client for the images of this node was interrupted: {Reason}")]
+    [LoggerMessage(
+        EventId = 144,
+        EventName = "ImagesInterrupted",
+        Level = LogLevel.Debug,
+        Message = "A request of a client for the images of this node was interrupted: {Reason}"
+    )]
     private static partial void LogEnded(ILogger logger, string reason);
 }

@@ -12,8 +12,11 @@ namespace Swarm.Agent.Requests;
 /// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="time">The clock.</param>
 internal sealed class LoadMeter(
-    IReadOnlyDictionary<string, (ProgramMetric Metric, Mailbox Mailbox)> metrics, UsageReporter usage, Func<IEnumerable<TaskRunner>> getRunning,
-    TimeProvider time)
+    IReadOnlyDictionary<string, (ProgramMetric Metric, Mailbox Mailbox)> metrics,
+    UsageReporter usage,
+    Func<IEnumerable<TaskRunner>> getRunning,
+    TimeProvider time
+)
 {
     private const int MaxParallelReads = 64;
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(4);
@@ -53,7 +56,10 @@ internal sealed class LoadMeter(
             }
             else if (service.Metrics.Count > 0)
             {
-                TaskRunner?[] owners = ScalingSettings.IsPageInTasks(service.MetricsPage) ? [.. tasks[service.ServiceId]] : IsManager ? [null] : [];
+                TaskRunner?[] owners =
+                    ScalingSettings.IsPageInTasks(service.MetricsPage) ? [.. tasks[service.ServiceId]]
+                    : IsManager ? [null]
+                    : [];
                 reads.AddRange(owners.Select(task => (Func<Task>)(() => ReadPageAsync(service, task, load, before))));
             }
         }
@@ -71,12 +77,28 @@ internal sealed class LoadMeter(
 
     private static LoadValue[] GetUsage(TaskRunner task, TaskUsage? used)
     {
-        string error = task.Controller is null or ITaskUsageSource ? "" : "this kind of task cannot be measured, for example work inside a host program";
-        return used is null && error.Length == 0 ? [] :
-        [
-            new LoadValue { Source = ScalingTarget.Cpu, TaskId = task.Id, Value = (used?.NanoCpus ?? 0) / 1e9, Error = error },
-            new LoadValue { Source = ScalingTarget.Memory, TaskId = task.Id, Value = used?.MemoryBytes ?? 0, Error = error },
-        ];
+        string error = task.Controller is null or ITaskUsageSource
+            ? ""
+            : "this kind of task cannot be measured, for example work inside a host program";
+        return used is null && error.Length == 0
+            ? []
+            :
+            [
+                new LoadValue
+                {
+                    Source = ScalingTarget.Cpu,
+                    TaskId = task.Id,
+                    Value = (used?.NanoCpus ?? 0) / 1e9,
+                    Error = error,
+                },
+                new LoadValue
+                {
+                    Source = ScalingTarget.Memory,
+                    TaskId = task.Id,
+                    Value = used?.MemoryBytes ?? 0,
+                    Error = error,
+                },
+            ];
     }
 
     private async Task ReadProgramAsync(string name, ServiceLoad load)
@@ -102,12 +124,20 @@ internal sealed class LoadMeter(
     }
 
     // This task ends in the agent's mailbox. With the task of the other mailbox, WaitAsync would continue on the thread pool.
-    private async Task<double> CallAsync(string name, CancellationToken token) => await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
+    private async Task<double> CallAsync(string name, CancellationToken token) =>
+        await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
 
-    private async Task ReadPageAsync(ScaledService service, TaskRunner? task, ServiceLoad load, Dictionary<string, (double Value, DateTimeOffset At)> before)
+    private async Task ReadPageAsync(
+        ScaledService service,
+        TaskRunner? task,
+        ServiceLoad load,
+        Dictionary<string, (double Value, DateTimeOffset At)> before
+    )
     {
         // The query can contain a token, and errors reach the log.
-        string page = "", error = "", address = service.MetricsPage.Split('?')[0];
+        string page = "",
+            error = "",
+            address = service.MetricsPage.Split('?')[0];
         try
         {
             using var limit = new CancellationTokenSource(ReadTimeout, time);
@@ -120,7 +150,12 @@ internal sealed class LoadMeter(
 
         foreach (string name in service.Metrics)
         {
-            var value = new LoadValue { Source = ScalingTarget.MetricPrefix + name, TaskId = task?.Id ?? "", Error = error };
+            var value = new LoadValue
+            {
+                Source = ScalingTarget.MetricPrefix + name,
+                TaskId = task?.Id ?? "",
+                Error = error,
+            };
             (double? found, bool isCounter) = MetricsPage.Find(page, name);
             value.Value = found ?? 0;
             if (found is null)
@@ -146,7 +181,9 @@ internal sealed class LoadMeter(
     }
 
     private static string Describe(Exception error) =>
-        error is OperationCanceledException ? $"no response within {Specs.GoDuration.Format(ReadTimeout)}" : $"{error.Message} ({error.GetType().Name})";
+        error is OperationCanceledException
+            ? $"no response within {Specs.GoDuration.Format(ReadTimeout)}"
+            : $"{error.Message} ({error.GetType().Name})";
 }
 
 /// <summary>A metric that the host program supplies. Its value is the total of a service.</summary>

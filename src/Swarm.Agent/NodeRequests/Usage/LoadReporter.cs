@@ -19,7 +19,13 @@ namespace Swarm.Agent.Requests;
 /// <param name="logger">Receives errors.</param>
 /// <param name="stopping">Cancelled when the agent stops.</param>
 internal sealed partial class LoadReporter(
-    SwarmAgentOptions options, LoadMeter meter, Mailbox mailbox, Mailbox networksMailbox, ILogger logger, CancellationToken stopping)
+    SwarmAgentOptions options,
+    LoadMeter meter,
+    Mailbox mailbox,
+    Mailbox networksMailbox,
+    ILogger logger,
+    CancellationToken stopping
+)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
@@ -105,13 +111,22 @@ internal sealed partial class LoadReporter(
     {
         ScaledService[] counted = [.. services.Where(static s => s.CountsConnections)];
         List<ServiceLoad> loads =
-            [.. counted.Select(s => new ServiceLoad { ServiceId = s.ServiceId, TargetsVersion = s.TargetsVersion, Traffic = new() { WasUsed = wasLost } })];
+        [
+            .. counted.Select(s => new ServiceLoad
+            {
+                ServiceId = s.ServiceId,
+                TargetsVersion = s.TargetsVersion,
+                Traffic = new() { WasUsed = wasLost },
+            }),
+        ];
         _isTrafficKnown = true;
         foreach (ITrafficSource source in _sources ??= FindSources())
         {
             try
             {
-                IReadOnlyDictionary<string, ServiceTraffic> measured = await networksMailbox.RunAsync(() => source.MeasureTrafficAsync(counted, limit));
+                IReadOnlyDictionary<string, ServiceTraffic> measured = await networksMailbox.RunAsync(() =>
+                    source.MeasureTrafficAsync(counted, limit)
+                );
                 foreach (ServiceLoad load in loads)
                 {
                     ServiceTraffic part = measured.GetValueOrDefault(load.ServiceId) ?? new ServiceTraffic();
@@ -135,7 +150,10 @@ internal sealed partial class LoadReporter(
 
     private ITrafficSource[] FindSources()
     {
-        ITrafficSource[] sources = [.. options.TrafficSources().Prepend(options.Networks as ITrafficSource).OfType<ITrafficSource>().Distinct()];
+        ITrafficSource[] sources =
+        [
+            .. options.TrafficSources().Prepend(options.Networks as ITrafficSource).OfType<ITrafficSource>().Distinct(),
+        ];
         foreach (ITrafficSource source in sources)
         {
             source.WatchClients(OnClientWaiting);
@@ -168,7 +186,10 @@ internal sealed partial class LoadReporter(
             {
                 DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
                 await new Scaling.ScalingClient(_connection!.Invoker).ReportAsync(
-                    new ReportLoadRequest { Services = { loads } }, deadline: deadline, cancellationToken: _connection.Closed);
+                    new ReportLoadRequest { Services = { loads } },
+                    deadline: deadline,
+                    cancellationToken: _connection.Closed
+                );
             }
 
             return true;
@@ -188,15 +209,27 @@ internal sealed partial class LoadReporter(
         return false;
     }
 
-    [LoggerMessage(EventId = 145, EventName = "LoadNotReported", Level = LogLevel.Debug,
-        Message = "Cannot report the load of the services that scale: {Reason}")]
+    [LoggerMessage(
+        EventId = 145,
+        EventName = "LoadNotReported",
+        Level = LogLevel.Debug,
+        Message = "Cannot report the load of the services that scale: {Reason}"
+    )]
     private static partial void LogNotReported(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 146, EventName = "ClientsNotCounted", Level = LogLevel.Warning,
-        Message = "Cannot count the clients of the services that scale, so these services keep their tasks: {Reason}")]
+    [LoggerMessage(
+        EventId = 146,
+        EventName = "ClientsNotCounted",
+        Level = LogLevel.Warning,
+        Message = "Cannot count the clients of the services that scale, so these services keep their tasks: {Reason}"
+    )]
     private static partial void LogNotCounted(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 147, EventName = "ScalingNotSupported", Level = LogLevel.Warning,
-        Message = "The manager of this node is too old for scaling. So clients of this node cannot start a service that has scaled to 0. Upgrade all managers")]
+    [LoggerMessage(
+        EventId = 147,
+        EventName = "ScalingNotSupported",
+        Level = LogLevel.Warning,
+        Message = "The manager of this node is too old for scaling. So clients of this node cannot start a service that has scaled to 0. Upgrade all managers"
+    )]
     private static partial void LogManagerTooOld(ILogger logger);
 }

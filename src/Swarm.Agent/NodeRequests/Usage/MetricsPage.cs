@@ -13,7 +13,12 @@ internal static class MetricsPage
     private const int MaxBytes = 4 << 20;
 
     // Clouds give the credentials of a machine to everybody who asks at these addresses. The last is that of Amazon EC2 for IPv6.
-    private static readonly IPNetwork[] Forbidden = [IPNetwork.Parse("169.254.0.0/16"), IPNetwork.Parse("fe80::/10"), IPNetwork.Parse("fd00:ec2::254/128")];
+    private static readonly IPNetwork[] Forbidden =
+    [
+        IPNetwork.Parse("169.254.0.0/16"),
+        IPNetwork.Parse("fe80::/10"),
+        IPNetwork.Parse("fd00:ec2::254/128"),
+    ];
 
     /// <summary>Downloads a page.</summary>
     /// <param name="address">A URL. For a task: ":PORT/PATH", or "/PATH" for the first port that the task has reported.</param>
@@ -21,12 +26,22 @@ internal static class MetricsPage
     /// <param name="cancellationToken">Cancels the download.</param>
     public static async Task<string> ReadAsync(string address, ClusterTaskStatus? task, CancellationToken cancellationToken)
     {
-        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, ConnectCallback = ConnectToUrlAsync };
+        using var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
+            AllowAutoRedirect = false,
+            ConnectCallback = ConnectToUrlAsync,
+        };
         if (task is not null)
         {
-            address = "http://127.0.0.1" + (address.StartsWith(':') ? address
-                : task.PortStatus?.Ports.FirstOrDefault() is { } port ? $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}"
-                : throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics"));
+            address =
+                "http://127.0.0.1"
+                + (
+                    address.StartsWith(':') ? address
+                    : task.PortStatus?.Ports.FirstOrDefault() is { } port
+                        ? $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}"
+                    : throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics")
+                );
             handler.ConnectCallback = (context, token) => ConnectAsync(task.Container?.Pid ?? 0, context, token);
         }
 
@@ -53,8 +68,12 @@ internal static class MetricsPage
             {
                 isCounter = line.EndsWith("counter", StringComparison.Ordinal);
             }
-            else if (line.Length > name.Length && line.StartsWith(name, StringComparison.Ordinal) && line[name.Length] is ' ' or '\t' or '{'
-                && HasLabels(line, labels))
+            else if (
+                line.Length > name.Length
+                && line.StartsWith(name, StringComparison.Ordinal)
+                && line[name.Length] is ' ' or '\t' or '{'
+                && HasLabels(line, labels)
+            )
             {
                 // Labels can contain all characters. A timestamp can follow the value.
                 ReadOnlySpan<char> rest = line[Math.Max(name.Length, line.LastIndexOf('}') + 1)..].TrimStart();
@@ -67,7 +86,10 @@ internal static class MetricsPage
                 };
 
                 // A negative sample is an error. Other samples must not hide it.
-                sum = sum < 0 ? sum : value < 0 ? value : (sum ?? 0) + value;
+                sum =
+                    sum < 0 ? sum
+                    : value < 0 ? value
+                    : (sum ?? 0) + value;
             }
         }
 
@@ -98,7 +120,8 @@ internal static class MetricsPage
     private static async ValueTask<Stream> ConnectAsync(int pid, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         string path = $"/proc/{pid}/ns/net";
-        bool isSeparate = pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
+        bool isSeparate =
+            pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
         using NetworkNamespace? network = isSeparate ? NetworkNamespace.Open(path) : null;
         Socket socket = network?.Run(Create) ?? Create();
         return await OpenAsync(socket, () => socket.ConnectAsync(context.DnsEndPoint, cancellationToken));

@@ -16,7 +16,12 @@ namespace Swarm.Agent.Requests;
 /// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="mailbox">The mailbox of the agent.</param>
 /// <param name="logger">Receives errors.</param>
-internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnumerable<TaskRunner>> getRunning, Mailbox mailbox, ILogger logger)
+internal sealed partial class UsageReporter(
+    SwarmAgentOptions options,
+    Func<IEnumerable<TaskRunner>> getRunning,
+    Mailbox mailbox,
+    ILogger logger
+)
 {
     // The first values need two measurements.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(1);
@@ -69,7 +74,10 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
         try
         {
             await connection.Requests.ReportUsageAsync(
-                new ReportUsageRequest { Tasks = { usages } }, deadline: deadline, cancellationToken: connection.Closed);
+                new ReportUsageRequest { Tasks = { usages } },
+                deadline: deadline,
+                cancellationToken: connection.Closed
+            );
         }
         catch (RpcException e)
         {
@@ -79,7 +87,10 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
     }
 
     // Measures several tasks at the same time, because an engine can need some milliseconds for each of them.
-    internal async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(IEnumerable<TaskRunner> tasks, CancellationToken end)
+    internal async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(
+        IEnumerable<TaskRunner> tasks,
+        CancellationToken end
+    )
     {
         var measured = new Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>(StringComparer.Ordinal);
         using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
@@ -98,7 +109,10 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
     }
 
     private async Task MeasureAsync(
-        TaskRunner task, Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured, CancellationToken limit)
+        TaskRunner task,
+        Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured,
+        CancellationToken limit
+    )
     {
         try
         {
@@ -116,12 +130,20 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
         }
     }
 
-    [LoggerMessage(EventId = 142, EventName = "UsageNotMeasured", Level = LogLevel.Debug,
-        Message = "Cannot measure the use of task {TaskId}: {Reason}")]
+    [LoggerMessage(
+        EventId = 142,
+        EventName = "UsageNotMeasured",
+        Level = LogLevel.Debug,
+        Message = "Cannot measure the use of task {TaskId}: {Reason}"
+    )]
     private static partial void LogNotMeasured(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 143, EventName = "UsageNotReported", Level = LogLevel.Debug,
-        Message = "Cannot report the use of the tasks: {Reason}")]
+    [LoggerMessage(
+        EventId = 143,
+        EventName = "UsageNotReported",
+        Level = LogLevel.Debug,
+        Message = "Cannot report the use of the tasks: {Reason}"
+    )]
     private static partial void LogNotReported(ILogger logger, string reason);
 }
 
@@ -145,13 +167,15 @@ internal sealed class UsageRates
             {
                 // A process that ended can take its processor time with it.
                 double used = Math.Max(0, (value.ProcessorTime - last.Value.ProcessorTime) / (at - last.At));
-                usages.Add(new TaskUsage
-                {
-                    TaskId = taskId,
-                    NanoCpus = (long)(used * NanoCpus),
-                    ProcessorTime = Duration.FromTimeSpan(value.ProcessorTime),
-                    MemoryBytes = value.MemoryBytes,
-                });
+                usages.Add(
+                    new TaskUsage
+                    {
+                        TaskId = taskId,
+                        NanoCpus = (long)(used * NanoCpus),
+                        ProcessorTime = Duration.FromTimeSpan(value.ProcessorTime),
+                        MemoryBytes = value.MemoryBytes,
+                    }
+                );
             }
         }
 

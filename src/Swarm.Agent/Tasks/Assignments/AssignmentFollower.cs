@@ -19,8 +19,13 @@ namespace Swarm.Agent.Assignments;
 /// <param name="prepare">Waits until executors and networks are ready for the tasks of a message.</param>
 /// <param name="logger">Receives warnings.</param>
 internal sealed partial class AssignmentFollower(
-    AssignmentsMachine machine, NodeDependencies dependencies, NodeVolumes volumes, TaskSet tasks, Func<AssignmentsMessage, Task> prepare,
-    ILogger logger)
+    AssignmentsMachine machine,
+    NodeDependencies dependencies,
+    NodeVolumes volumes,
+    TaskSet tasks,
+    Func<AssignmentsMessage, Task> prepare,
+    ILogger logger
+)
 {
     private const string NoCompleteSet = "the first message of the assignments is not a complete set";
 
@@ -28,9 +33,7 @@ internal sealed partial class AssignmentFollower(
     /// <returns>Always false: when the stream ends, the session also ends.</returns>
     internal async Task<bool> FollowAsync(SessionConnection connection)
     {
-        while (await ReadStreamAsync(connection))
-        {
-        }
+        while (await ReadStreamAsync(connection)) { }
 
         return false;
     }
@@ -41,7 +44,9 @@ internal sealed partial class AssignmentFollower(
         machine.BeginStream();
         bool isFirst = true;
         using AsyncServerStreamingCall<AssignmentsMessage> call = connection.Dispatcher.Assignments(
-            new AssignmentsRequest { SessionId = connection.SessionId }, cancellationToken: connection.Closed);
+            new AssignmentsRequest { SessionId = connection.SessionId },
+            cancellationToken: connection.Closed
+        );
         while (await call.ResponseStream.MoveNext(connection.Closed))
         {
             AssignmentsMessage message = call.ResponseStream.Current;
@@ -103,9 +108,10 @@ internal sealed partial class AssignmentFollower(
     }
 
     [LoggerMessage(
-        EventId = 101, EventName = "AssignmentsGap",
+        EventId = 101,
+        EventName = "AssignmentsGap",
         Level = LogLevel.Warning,
-        Message = "Assignments have a gap: the next message applies to '{Got}', expected '{Expected}'. "
-            + "The agent opens a new stream.")]
+        Message = "Assignments have a gap: the next message applies to '{Got}', expected '{Expected}'. " + "The agent opens a new stream."
+    )]
     private static partial void LogGap(ILogger logger, string expected, string got);
 }

@@ -66,7 +66,10 @@ internal sealed class AssignmentsMachine
         }
 
         _token = message.ResultsIn;
-        List<AssignmentOutput> dependencies = [], tasks = [], gone = [], unneeded = [];
+        List<AssignmentOutput> dependencies = [],
+            tasks = [],
+            gone = [],
+            unneeded = [];
 
         // The changes are sorted by kind below. So only the last change of each object may remain.
         var last = new OrderedDictionary<(Item Kind, string Id), AssignmentChange>();
@@ -111,8 +114,12 @@ internal sealed class AssignmentsMachine
             }
 
             _unconfirmed.Clear();
-            _unconfirmed.AddRange(_secrets.Select(static id => (Item.Secret, id)).Concat(_configs.Select(static id => (Item.Config, id)))
-                .Where(item => !last.ContainsKey(item)));
+            _unconfirmed.AddRange(
+                _secrets
+                    .Select(static id => (Item.Secret, id))
+                    .Concat(_configs.Select(static id => (Item.Config, id)))
+                    .Where(item => !last.ContainsKey(item))
+            );
         }
 
         if (_unconfirmed.Count > 0)
@@ -156,10 +163,12 @@ internal sealed class AssignmentsMachine
     }
 
     private HashSet<string> FindUsedDependencies() =>
-    [
-        .. _tasks.Values.Where(static t => t?.ObservedState().IsTerminal() == false).SelectMany(static t => TaskDependencies.GetIds(t!)),
-        .. _volumes.Values.SelectMany(static v => v.Secrets).Select(static s => s.Secret),
-    ];
+        [
+            .. _tasks
+                .Values.Where(static t => t?.ObservedState().IsTerminal() == false)
+                .SelectMany(static t => TaskDependencies.GetIds(t!)),
+            .. _volumes.Values.SelectMany(static v => v.Secrets).Select(static s => s.Secret),
+        ];
 
     private void Remove(Item kind, string id, List<AssignmentOutput> gone, List<AssignmentOutput> unneeded)
     {
@@ -180,14 +189,15 @@ internal sealed class AssignmentsMachine
         }
     }
 
-    private static string IdOf(Assignment item) => item.ItemCase switch
-    {
-        Item.Task => item.Task.Id,
-        Item.Secret => item.Secret.Id,
-        Item.Config => item.Config.Id,
-        Item.Volume => item.Volume.Id,
-        _ => "",
-    };
+    private static string IdOf(Assignment item) =>
+        item.ItemCase switch
+        {
+            Item.Task => item.Task.Id,
+            Item.Secret => item.Secret.Id,
+            Item.Config => item.Config.Id,
+            Item.Volume => item.Volume.Id,
+            _ => "",
+        };
 }
 
 /// <summary>A change that the node must apply. Apply the changes in the given order.</summary>

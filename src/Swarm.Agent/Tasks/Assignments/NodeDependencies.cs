@@ -13,11 +13,9 @@ namespace Swarm.Agent.Assignments;
 /// <param name="getVolumePath">Gets the path of a cluster volume. Can be called from any thread.</param>
 internal sealed class NodeDependencies(ITaskNetworks networks, Func<string, string?> getVolumePath) : ITaskDependencies
 {
-    private ImmutableSortedDictionary<string, Secret> _secrets =
-        ImmutableSortedDictionary.Create<string, Secret>(StringComparer.Ordinal);
+    private ImmutableSortedDictionary<string, Secret> _secrets = ImmutableSortedDictionary.Create<string, Secret>(StringComparer.Ordinal);
 
-    private ImmutableSortedDictionary<string, Config> _configs =
-        ImmutableSortedDictionary.Create<string, Config>(StringComparer.Ordinal);
+    private ImmutableSortedDictionary<string, Config> _configs = ImmutableSortedDictionary.Create<string, Config>(StringComparer.Ordinal);
 
     public ITaskNetworks Networks => networks;
 

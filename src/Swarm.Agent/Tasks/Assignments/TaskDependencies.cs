@@ -25,7 +25,8 @@ internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : 
     internal static IEnumerable<string> GetIds(ClusterTask task)
     {
         IEnumerable<string> ids = (task.Spec?.ResourceReferences ?? [])
-            .Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config).Select(static r => r.ResourceId);
+            .Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
+            .Select(static r => r.ResourceId);
         if (task.Spec?.Container is { } container)
         {
             ids = [.. ids, .. container.Secrets.Select(static s => s.SecretId), .. container.Configs.Select(static c => c.ConfigId)];

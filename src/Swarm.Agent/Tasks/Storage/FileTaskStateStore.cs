@@ -68,14 +68,18 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync() => await _mailbox.InvokeAsync(() =>
-    {
-        _lock?.Dispose();
-        _lock = null;
-        return true;
-    });
+    public async ValueTask DisposeAsync() =>
+        await _mailbox.InvokeAsync(() =>
+        {
+            _lock?.Dispose();
+            _lock = null;
+            return true;
+        });
 
-    private static SortedDictionary<string, StoredTask> Apply(SortedDictionary<string, StoredTask> tasks, IEnumerable<TaskStateWrite> writes)
+    private static SortedDictionary<string, StoredTask> Apply(
+        SortedDictionary<string, StoredTask> tasks,
+        IEnumerable<TaskStateWrite> writes
+    )
     {
         foreach ((string id, StoredTask? value) in writes)
         {
@@ -104,14 +108,16 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"task state file '{_path}' is in use by another process. Stop the other node that uses this state directory.",
-                e);
+                e
+            );
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"task state file '{_path}' cannot be {what}: {e.Message.TrimEnd('.')}. Check the disk and the permissions of the directory.",
-                e);
+                e
+            );
         }
     }
 
@@ -147,7 +153,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
                 (_tasks, _end, _maxLength) = (Apply(_tasks, writes), end, (2L * firstEnd) + MinGrowth);
             }
         }
-        catch (Exception e) when (e is InvalidDataException or InvalidProtocolBufferException || (e is IOException && ReadErrors.Contains(e.HResult)))
+        catch (Exception e)
+            when (e is InvalidDataException or InvalidProtocolBufferException || (e is IOException && ReadErrors.Contains(e.HResult)))
         {
             File.Move(_path, _path + ".damaged", overwrite: true);
             LogReplaced(_logger, _path, _path + ".damaged", e.Message);
@@ -162,7 +169,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"task state file '{_path}' has format {file[header.Length - 1]}, but this version reads only formats up to {header[^1]}. "
-                + "Start the newer version again.");
+                    + "Start the newer version again."
+            );
         }
     }
 
@@ -207,8 +215,12 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         (_tasks, _end, _maxLength) = (tasks, file.Length, (2L * file.Length) + MinGrowth);
     }
 
-    [LoggerMessage(EventId = 122, EventName = "TaskStateDamaged", Level = LogLevel.Warning,
+    [LoggerMessage(
+        EventId = 122,
+        EventName = "TaskStateDamaged",
+        Level = LogLevel.Warning,
         Message = "The task state file {Path} is damaged. It was renamed to {NewPath}, and the node continues with a new file. Its tasks "
-            + "continue, and a manager sends their list again. {Reason}")]
+            + "continue, and a manager sends their list again. {Reason}"
+    )]
     private static partial void LogReplaced(ILogger logger, string path, string newPath, string reason);
 }

@@ -116,7 +116,11 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
 
     private static TaskCompletionSource<bool> NewDone() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    [LoggerMessage(EventId = 108, EventName = "StatesNotWritten", Level = LogLevel.Error,
-        Message = "Cannot write the state of {Count} tasks. They wait until a retry succeeds: {Reason}")]
+    [LoggerMessage(
+        EventId = 108,
+        EventName = "StatesNotWritten",
+        Level = LogLevel.Error,
+        Message = "Cannot write the state of {Count} tasks. They wait until a retry succeeds: {Reason}"
+    )]
     private static partial void LogWriteFailed(ILogger logger, int count, string reason);
 }

@@ -92,9 +92,10 @@ internal static class TaskStateFormat
             : (writes, firstEnd, start);
     }
 
-    private static Parts GetParts(StoredTask? value) => value is null
-        ? Parts.None
-        : Parts.Task | (value.Status is null ? Parts.None : Parts.Status) | (value.IsAssigned ? Parts.Assigned : Parts.None);
+    private static Parts GetParts(StoredTask? value) =>
+        value is null
+            ? Parts.None
+            : Parts.Task | (value.Status is null ? Parts.None : Parts.Status) | (value.IsAssigned ? Parts.Assigned : Parts.None);
 
     private static TaskStateWrite ReadWrite(CodedInputStream input)
     {
@@ -115,7 +116,9 @@ internal static class TaskStateFormat
     {
         ReadOnlySpan<byte> rest = file.AsSpan(start);
         int length = rest.Length >= RecordHeaderLength ? BinaryPrimitives.ReadInt32LittleEndian(rest) : -1;
-        bool isComplete = length >= 0 && length <= rest.Length - RecordHeaderLength
+        bool isComplete =
+            length >= 0
+            && length <= rest.Length - RecordHeaderLength
             && BinaryPrimitives.ReadInt32LittleEndian(rest[4..]) == ~length
             && SHA256.HashData(rest.Slice(RecordHeaderLength, length)).AsSpan().StartsWith(rest[8..RecordHeaderLength]);
         return isComplete ? start + RecordHeaderLength + length : -1;

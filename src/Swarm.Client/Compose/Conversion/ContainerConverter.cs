@@ -64,15 +64,18 @@ internal static class ContainerConverter
     /// <summary>Gets the environment variables of a service, in ordinal order.</summary>
     /// <param name="service">The long form of the service.</param>
     /// <returns>NAME=VALUE. Only NAME if the variable has no value.</returns>
-    public static IEnumerable<string> GetEnvironment(ComposeMap service) => (service.Map("environment")?.Entries ?? [])
-        .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
-        .Order(StringComparer.Ordinal);
+    public static IEnumerable<string> GetEnvironment(ComposeMap service) =>
+        (service.Map("environment")?.Entries ?? [])
+            .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
+            .Order(StringComparer.Ordinal);
 
     private static ContainerSpec.Types.DNSConfig? ConvertDns(ComposeMap service)
     {
         var dns = new ContainerSpec.Types.DNSConfig
         {
-            Nameservers = { service.Texts("dns") }, Search = { service.Texts("dns_search") }, Options = { service.Texts("dns_opt") },
+            Nameservers = { service.Texts("dns") },
+            Search = { service.Texts("dns_search") },
+            Options = { service.Texts("dns_opt") },
         };
         return dns.Nameservers.Count + dns.Search.Count + dns.Options.Count == 0 ? null : dns;
     }
@@ -111,7 +114,8 @@ internal static class ContainerConverter
         const string Prefix = "CAP_";
         string[] names =
         [
-            .. capabilities.Select(static c => c.Trim().ToUpperInvariant())
+            .. capabilities
+                .Select(static c => c.Trim().ToUpperInvariant())
                 .Select(static c => c == AllCapabilities || c.StartsWith(Prefix, StringComparison.Ordinal) ? c : Prefix + c)
                 .Distinct(StringComparer.Ordinal)
                 .Order(StringComparer.Ordinal),
@@ -125,8 +129,12 @@ internal static class ContainerConverter
         foreach (ComposeNode option in service.List("security_opt"))
         {
             string text = ((ComposeScalar)option).Text;
-            StackConverter.Check(option.At, () => SecurityText.Apply(
-                spec, text.StartsWith(Profile, StringComparison.Ordinal) ? "seccomp=" + scope.ReadText(text[(Profile.Length - 1)..]) : text));
+            StackConverter.Check(option.At, () =>
+                SecurityText.Apply(
+                    spec,
+                    text.StartsWith(Profile, StringComparison.Ordinal) ? "seccomp=" + scope.ReadText(text[(Profile.Length - 1)..]) : text
+                )
+            );
         }
 
         foreach (ComposeEntry source in service.Map("credential_spec")?.Entries ?? [])

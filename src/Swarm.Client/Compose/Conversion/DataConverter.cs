@@ -61,11 +61,12 @@ internal static class DataConverter
     /// <param name="names">The names of the stack.</param>
     /// <returns>The names in the cluster, and the files in the container.</returns>
     /// <exception cref="SwarmException">The file does not define the object, or a value is not valid.</exception>
-    public static IEnumerable<FileReference> GetReferences(ComposeMap service, string kind, StackNames names) => service
-        .List(kind + "s")
-        .Cast<ComposeMap>()
-        .Select(r => ConvertReference(r, names.GetName(r.At, kind, r.Text("source"))))
-        .OrderBy(static r => r.Name, StringComparer.Ordinal);
+    public static IEnumerable<FileReference> GetReferences(ComposeMap service, string kind, StackNames names) =>
+        service
+            .List(kind + "s")
+            .Cast<ComposeMap>()
+            .Select(r => ConvertReference(r, names.GetName(r.At, kind, r.Text("source"))))
+            .OrderBy(static r => r.Name, StringComparer.Ordinal);
 
     private static FileReference ConvertReference(ComposeMap reference, string name)
     {
@@ -86,9 +87,11 @@ internal static class DataConverter
         string[] given = [.. _sources.Where(s => data.Find(s) is not null)];
         if (given is not [string source])
         {
-            throw data.Reject(given.Length == 0
-                ? "the data is missing: add the key file or environment, or external: true if the object exists already"
-                : $"use only one of the keys {string.Join(" and ", given)}");
+            throw data.Reject(
+                given.Length == 0
+                    ? "the data is missing: add the key file or environment, or external: true if the object exists already"
+                    : $"use only one of the keys {string.Join(" and ", given)}"
+            );
         }
 
         var value = (ComposeScalar)data.Find(source)!;
@@ -99,7 +102,9 @@ internal static class DataConverter
                 StackConverter.Check(value.At, () => bytes = scope.ReadData(value.Text));
                 return ByteString.CopyFrom(bytes);
             case "environment":
-                return ByteString.CopyFromUtf8(scope.FindVariable(value.Text) ?? throw ComposeRules.Variable.Rejection(value.At, value.Text, ""));
+                return ByteString.CopyFromUtf8(
+                    scope.FindVariable(value.Text) ?? throw ComposeRules.Variable.Rejection(value.At, value.Text, "")
+                );
             default:
                 return ByteString.CopyFromUtf8(value.Text);
         }

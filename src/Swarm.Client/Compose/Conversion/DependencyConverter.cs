@@ -17,7 +17,9 @@ internal static class DependencyConverter
     /// <exception cref="SwarmException">A service is missing, or services wait for each other.</exception>
     public static void Apply(IReadOnlyList<ComposeEntry> services, IReadOnlyList<ServiceSpec> specs, StackNames names, ComposeScope scope)
     {
-        Dictionary<string, ServiceSpec> specOf = services.Zip(specs).ToDictionary(static s => s.First.Key, static s => s.Second, StringComparer.Ordinal);
+        Dictionary<string, ServiceSpec> specOf = services
+            .Zip(specs)
+            .ToDictionary(static s => s.First.Key, static s => s.Second, StringComparer.Ordinal);
         RequireNoCircle(services);
         foreach (ComposeEntry service in services)
         {
@@ -61,7 +63,10 @@ internal static class DependencyConverter
         spec.Task.Restart ??= new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.OnFailure };
         if (spec.Task.Restart.Condition == RestartPolicy.Types.RestartCondition.Any)
         {
-            scope.Warn(dependency.At, $"the restart policy of {dependency.Key} starts it again each time it has completed: use restart: on-failure");
+            scope.Warn(
+                dependency.At,
+                $"the restart policy of {dependency.Key} starts it again each time it has completed: use restart: on-failure"
+            );
         }
     }
 
@@ -75,8 +80,7 @@ internal static class DependencyConverter
         {
             count = services.Count;
             services = [.. services.Where(s => services.Any(o => Needs(s, o)) && services.Any(o => Needs(o, s)))];
-        }
-        while (services.Count < count);
+        } while (services.Count < count);
 
         if (count > 0)
         {

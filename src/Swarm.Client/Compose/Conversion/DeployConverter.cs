@@ -80,12 +80,13 @@ internal static class DeployConverter
         };
     }
 
-    private static Placement ConvertPlacement(ComposeMap placement) => new()
-    {
-        Constraints = { placement.Texts("constraints") },
-        Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => TaskText.ToPreference(p.Text("spread"))) },
-        MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
-    };
+    private static Placement ConvertPlacement(ComposeMap placement) =>
+        new()
+        {
+            Constraints = { placement.Texts("constraints") },
+            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => TaskText.ToPreference(p.Text("spread"))) },
+            MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
+        };
 
     private static Resources? ConvertResources(ComposeMap? section)
     {

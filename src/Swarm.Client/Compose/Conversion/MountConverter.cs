@@ -41,8 +41,11 @@ internal static class MountConverter
         };
         if (type == MountType.Bind && converted.Source == EngineSocket)
         {
-            scope.Warn(mount.At, "tools find the cluster at this socket only on nodes that run 'swarmd --docker-api ADDRESS'. On other nodes, "
-                + "it belongs to the Docker Engine, which knows no cluster");
+            scope.Warn(
+                mount.At,
+                "tools find the cluster at this socket only on nodes that run 'swarmd --docker-api ADDRESS'. On other nodes, "
+                    + "it belongs to the Docker Engine, which knows no cluster"
+            );
         }
 
         switch (type)
@@ -92,7 +95,8 @@ internal static class MountConverter
     {
         var bind = new Mount.Types.BindOptions
         {
-            Propagation = options.Word("propagation", Propagation.Rprivate), Createmountpoint = options.Flag("create_host_path"),
+            Propagation = options.Word("propagation", Propagation.Rprivate),
+            Createmountpoint = options.Flag("create_host_path"),
         };
         MountText.SetRecursion(bind, options.Text("recursive"));
         return bind;

@@ -19,8 +19,8 @@ internal static class NetworkConverter
     /// <returns>The keys of the networks, and the options of the connections. Containers without networks use the network <c>default</c>.</returns>
     public static IReadOnlyList<ComposeEntry> GetNetworks(ComposeMap service) =>
         service.Map("networks") is { Entries.Count: > 0 } networks ? networks.Entries
-            : ProcessConverter.IsProcess(service) ? []
-            : [new ComposeEntry(Default, service.At, ComposeMap.Empty)];
+        : ProcessConverter.IsProcess(service) ? []
+        : [new ComposeEntry(Default, service.At, ComposeMap.Empty)];
 
     /// <summary>Finds the definition of a network.</summary>
     /// <param name="network">The key of the network in a service.</param>
@@ -38,8 +38,8 @@ internal static class NetworkConverter
     /// <exception cref="SwarmException">The file does not define a network.</exception>
     public static void Join(string key, ComposeMap service, ServiceSpec spec, StackNames names)
     {
-        IEnumerable<(string Name, ComposeMap Options)> networks =
-            GetNetworks(service).Select(n => (names.GetName(n.Key, Find(n, names)), (ComposeMap)n.Value));
+        IEnumerable<(string Name, ComposeMap Options)> networks = GetNetworks(service)
+            .Select(n => (names.GetName(n.Key, Find(n, names)), (ComposeMap)n.Value));
         foreach ((string name, ComposeMap options) in networks.OrderBy(static n => n.Name, StringComparer.Ordinal))
         {
             string[] aliases = [.. options.Texts("aliases")];
@@ -79,7 +79,8 @@ internal static class NetworkConverter
         {
             scope.Warn(
                 network.At,
-                $"with the driver {spec.DriverConfig.Name}, services reach each other only on the same node. Remove the driver to connect all nodes");
+                $"with the driver {spec.DriverConfig.Name}, services reach each other only on the same node. Remove the driver to connect all nodes"
+            );
         }
 
         return spec;

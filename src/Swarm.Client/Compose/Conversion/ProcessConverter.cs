@@ -16,8 +16,23 @@ internal static class ProcessConverter
     // The image and its command are for Docker. The other keys have the same meaning as for containers.
     private static readonly HashSet<string> _supported = new(StringComparer.Ordinal)
     {
-        "image", "entrypoint", "command", "environment", "working_dir", "user", "stop_signal", "stop_grace_period", "networks", "ports",
-        "secrets", "configs", "volumes", "depends_on", "deploy", "restart", "profiles",
+        "image",
+        "entrypoint",
+        "command",
+        "environment",
+        "working_dir",
+        "user",
+        "stop_signal",
+        "stop_grace_period",
+        "networks",
+        "ports",
+        "secrets",
+        "configs",
+        "volumes",
+        "depends_on",
+        "deploy",
+        "restart",
+        "profiles",
     };
 
     /// <summary>Gets whether the tasks of a service are processes.</summary>
@@ -40,23 +55,31 @@ internal static class ProcessConverter
             throw options.Reject("the command is missing: add the program and its arguments");
         }
 
-        foreach (ComposeEntry entry in service.Entries.Where(static e => !_supported.Contains(e.Key) && !e.Key.StartsWith("x-", StringComparison.Ordinal)))
+        foreach (
+            ComposeEntry entry in service.Entries.Where(static e =>
+                !_supported.Contains(e.Key) && !e.Key.StartsWith("x-", StringComparison.Ordinal)
+            )
+        )
         {
             scope.Warn(entry.At, "this key is ignored: it works only for containers");
         }
 
         new ServiceBuilder(spec).Process(builder =>
         {
-            builder.Command(words[0], words[1..]).Change(process =>
-            {
-                // A name without a value removes a variable of the image, so it has no meaning here.
-                process.Env.AddRange(ContainerConverter.GetEnvironment(service).Where(static v => v.Contains('=', StringComparison.Ordinal)));
-                process.Dir = service.Text("working_dir");
-                process.User = service.Text("user");
-                process.StopSignal = service.Text("stop_signal");
-                process.StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period"));
-                process.RunningWhenListening = options.Flag("running_when_listening");
-            });
+            builder
+                .Command(words[0], words[1..])
+                .Change(process =>
+                {
+                    // A name without a value removes a variable of the image, so it has no meaning here.
+                    process.Env.AddRange(
+                        ContainerConverter.GetEnvironment(service).Where(static v => v.Contains('=', StringComparison.Ordinal))
+                    );
+                    process.Dir = service.Text("working_dir");
+                    process.User = service.Text("user");
+                    process.StopSignal = service.Text("stop_signal");
+                    process.StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period"));
+                    process.RunningWhenListening = options.Flag("running_when_listening");
+                });
             Array.ForEach([.. DataConverter.GetReferences(service, "secret", names)], secret => builder.Secret(secret.Name));
             Array.ForEach([.. DataConverter.GetReferences(service, "config", names)], config => builder.Config(config.Name));
         });

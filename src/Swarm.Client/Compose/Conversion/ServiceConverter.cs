@@ -45,7 +45,8 @@ internal static class ServiceConverter
     // As in Docker, the order in the file does not matter. So another order does not restart the tasks.
     private static void Publish(ComposeMap service, ServiceSpec spec)
     {
-        IEnumerable<(ComposePosition At, PortPublication Port)> ports = service.List("ports")
+        IEnumerable<(ComposePosition At, PortPublication Port)> ports = service
+            .List("ports")
             .Cast<ComposeMap>()
             .Select(p => (p.At, ConvertPort(p, spec.Annotations)))
             .OrderBy(static p => p.Item2.Port.PublishedPort)

@@ -55,11 +55,12 @@ internal static class StackConverter
     }
 
     // As in Docker, networks that no service uses are not created.
-    private static IEnumerable<ComposeEntry> GetNetworks(IEnumerable<ComposeEntry> services, StackNames names) => services
-        .SelectMany(static s => NetworkConverter.GetNetworks((ComposeMap)s.Value))
-        .DistinctBy(static n => n.Key)
-        .Select(n => n with { Value = NetworkConverter.Find(n, names) })
-        .Where(static n => !StackNames.IsExternal((ComposeMap)n.Value));
+    private static IEnumerable<ComposeEntry> GetNetworks(IEnumerable<ComposeEntry> services, StackNames names) =>
+        services
+            .SelectMany(static s => NetworkConverter.GetNetworks((ComposeMap)s.Value))
+            .DistinctBy(static n => n.Key)
+            .Select(n => n with { Value = NetworkConverter.Find(n, names) })
+            .Where(static n => !StackNames.IsExternal((ComposeMap)n.Value));
 
     private static IEnumerable<ComposeEntry> GetOwn(ComposeMap file, string section) =>
         (file.Map(section)?.Entries ?? []).Where(static e => !StackNames.IsExternal((ComposeMap)e.Value));

@@ -33,7 +33,9 @@ internal sealed class StackNames(string stack, ComposeMap file)
     /// <param name="definition">Its definition.</param>
     /// <returns>The name in the definition. Otherwise the key, with the name of the stack if the object belongs to the stack.</returns>
     public string GetName(string key, ComposeMap definition) =>
-        definition.Text("name") is { Length: > 0 } name ? name : IsExternal(definition) ? key : Scope(key);
+        definition.Text("name") is { Length: > 0 } name ? name
+        : IsExternal(definition) ? key
+        : Scope(key);
 
     /// <summary>Gets the name of an object that a service needs.</summary>
     /// <param name="at">The place where the service names it.</param>

@@ -6,36 +6,42 @@ internal static class BundleFile
 {
     private const string Extension = ".dab";
 
-    private static readonly Shape _port = Shapes.Keys(new()
-    {
-        ["Port"] = Shapes.Number,
-        ["Protocol"] = Shapes.OneOf("tcp", "udp"),
-    });
+    private static readonly Shape _port = Shapes.Keys(new() { ["Port"] = Shapes.Number, ["Protocol"] = Shapes.OneOf("tcp", "udp") });
 
-    private static readonly Shape _service = Shapes.Keys(new()
-    {
-        ["Image"] = Shapes.Text,
-        ["Command"] = Shapes.Texts,
-        ["Args"] = Shapes.Texts,
-        ["Env"] = Shapes.Pairs,
-        ["Labels"] = Shapes.Labels,
-        ["Ports"] = Shapes.List(_port),
-        ["WorkingDir"] = Shapes.Text,
-        ["User"] = Shapes.Text,
-        ["Networks"] = Shapes.Texts,
-    });
+    private static readonly Shape _service = Shapes.Keys(
+        new()
+        {
+            ["Image"] = Shapes.Text,
+            ["Command"] = Shapes.Texts,
+            ["Args"] = Shapes.Texts,
+            ["Env"] = Shapes.Pairs,
+            ["Labels"] = Shapes.Labels,
+            ["Ports"] = Shapes.List(_port),
+            ["WorkingDir"] = Shapes.Text,
+            ["User"] = Shapes.Text,
+            ["Networks"] = Shapes.Texts,
+        }
+    );
 
-    private static readonly Shape _bundle = Shapes.Keys(new()
-    {
-        ["Version"] = Shapes.OneOf("0.1", "v0.1"),
-        ["Services"] = Shapes.Named(static (node, scope) => Convert((ComposeMap)_service(node, scope)!)),
-    });
+    private static readonly Shape _bundle = Shapes.Keys(
+        new()
+        {
+            ["Version"] = Shapes.OneOf("0.1", "v0.1"),
+            ["Services"] = Shapes.Named(static (node, scope) => Convert((ComposeMap)_service(node, scope)!)),
+        }
+    );
 
     // The key of a bundle, and the key of a Compose file with the same meaning.
     private static readonly (string Key, string Compose)[] _keys =
     [
-        ("Image", "image"), ("Command", "entrypoint"), ("Args", "command"), ("Env", "environment"), ("Labels", "labels"),
-        ("WorkingDir", "working_dir"), ("User", "user"), ("Networks", "networks"),
+        ("Image", "image"),
+        ("Command", "entrypoint"),
+        ("Args", "command"),
+        ("Env", "environment"),
+        ("Labels", "labels"),
+        ("WorkingDir", "working_dir"),
+        ("User", "user"),
+        ("Networks", "networks"),
     ];
 
     /// <summary>Gets whether a file is a bundle.</summary>
@@ -70,9 +76,17 @@ internal static class BundleFile
 
         // Docker sets the labels of a bundle for the service and for its containers.
         converted = service.Find("Labels") is { } labels ? converted.WithDefault(labels, "deploy", "labels") : converted;
-        ComposeNode[] ports = [.. service.List("Ports").Cast<ComposeMap>().Select(static p => new ComposeMap(p.At, [])
-            .With("target", p.Find("Port") ?? throw p.Reject("the key Port is missing"))
-            .With("protocol", p.Find("Protocol") ?? new ComposeScalar(p.At, "tcp")))];
+        ComposeNode[] ports =
+        [
+            .. service
+                .List("Ports")
+                .Cast<ComposeMap>()
+                .Select(static p =>
+                    new ComposeMap(p.At, [])
+                        .With("target", p.Find("Port") ?? throw p.Reject("the key Port is missing"))
+                        .With("protocol", p.Find("Protocol") ?? new ComposeScalar(p.At, "tcp"))
+                ),
+        ];
         return ports.Length == 0 ? converted : converted.With("ports", new ComposeList(service.At, ports));
     }
 }

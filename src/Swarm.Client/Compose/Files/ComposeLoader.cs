@@ -87,7 +87,8 @@ internal sealed class ComposeLoader
         }
 
         // Bundles contain no variables.
-        ComposeNode content = !BundleFile.IsBundle(name) ? scope.Expand(root)
+        ComposeNode content = !BundleFile.IsBundle(name)
+            ? scope.Expand(root)
             : BundleFile.ToCompose(_options.KeepVariables ? ComposeFile.EscapeDollars(root) : root, scope);
         ComposeMap file = FileShape.Read(content, scope);
         return Extend(Include(file, scope), scope);
@@ -114,7 +115,9 @@ internal sealed class ComposeLoader
                             continue;
                         }
 
-                        throw own.Reject($"{added.At.File} in line {added.At.Line} has the same key, and this file includes it: rename one of them");
+                        throw own.Reject(
+                            $"{added.At.File} in line {added.At.Line} has the same key, and this file includes it: rename one of them"
+                        );
                     }
 
                     file = file.With(section, existing.With([.. existing.Entries, added]));
@@ -182,7 +185,11 @@ internal sealed class ComposeLoader
 
     private ComposeMap SelectProfiles(ComposeMap file)
     {
-        string[] selected = [.. _options.Profiles, .. (_scope.FindVariable(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries)];
+        string[] selected =
+        [
+            .. _options.Profiles,
+            .. (_scope.FindVariable(ProfilesVariable) ?? "").Split(',', StringSplitOptions.TrimEntries),
+        ];
         if (_options.KeepVariables || selected.Contains(AllProfiles) || file.Map("services") is not { } services)
         {
             return file;
@@ -190,15 +197,19 @@ internal sealed class ComposeLoader
 
         ComposeEntry[] used =
         [
-            .. services.Entries.Where(e => ((ComposeMap)e.Value).Texts("profiles").ToArray() is var profiles
-                && (profiles.Length == 0 || profiles.Any(p => selected.Contains(p)))),
+            .. services.Entries.Where(e =>
+                ((ComposeMap)e.Value).Texts("profiles").ToArray() is var profiles
+                && (profiles.Length == 0 || profiles.Any(p => selected.Contains(p)))
+            ),
         ];
         foreach (ComposeEntry dependency in used.SelectMany(static s => ((ComposeMap)s.Value).Map("depends_on")?.Entries ?? []))
         {
             bool isMissing = services.Find(dependency.Key) is ComposeMap && !Array.Exists(used, s => s.Key == dependency.Key);
             if (isMissing && ((ComposeMap)dependency.Value).Parse("required", ComposeText.ParseFlag, true))
             {
-                throw dependency.Value.Reject($"{dependency.Key} belongs to a profile that is not selected: select one of its profiles, too");
+                throw dependency.Value.Reject(
+                    $"{dependency.Key} belongs to a profile that is not selected: select one of its profiles, too"
+                );
             }
         }
 

@@ -27,7 +27,9 @@ internal sealed class ComposeScope
         (_options, Directory, StackName) = (options, directory, stackName);
         _warnings = [];
         _variables = ReadVariables(
-            options.VariableFiles, (options.Variables ?? GetEnvironment()).ToDictionary(static v => v.Key, static v => v.Value, StringComparer.Ordinal));
+            options.VariableFiles,
+            (options.Variables ?? GetEnvironment()).ToDictionary(static v => v.Key, static v => v.Value, StringComparer.Ordinal)
+        );
         if (stackName is not null)
         {
             _variables[NameVariable] = stackName;
@@ -35,8 +37,13 @@ internal sealed class ComposeScope
     }
 
     private ComposeScope(ComposeScope parent, string directory, Dictionary<string, string> variables) =>
-        (_options, _variables, _warnings, Directory, StackName) =
-            (parent._options, variables, parent._warnings, directory, parent.StackName);
+        (_options, _variables, _warnings, Directory, StackName) = (
+            parent._options,
+            variables,
+            parent._warnings,
+            directory,
+            parent.StackName
+        );
 
     /// <summary>Gets the directory for relative paths.</summary>
     public string Directory { get; }
@@ -67,9 +74,12 @@ internal sealed class ComposeScope
 
     /// <summary>Gets whether a file has the same content here and in other surroundings.</summary>
     /// <returns>True if the directory and all variables are the same.</returns>
-    public bool HasSameContent(ComposeScope other) => Directory == other.Directory
-        && (ReferenceEquals(_variables, other._variables)
-            || (_variables.Count == other._variables.Count && _variables.All(v => other.FindVariable(v.Key) == v.Value)));
+    public bool HasSameContent(ComposeScope other) =>
+        Directory == other.Directory
+        && (
+            ReferenceEquals(_variables, other._variables)
+            || (_variables.Count == other._variables.Count && _variables.All(v => other.FindVariable(v.Key) == v.Value))
+        );
 
     /// <summary>Gets a variable.</summary>
     /// <returns>The value. Null if the variable is not set.</returns>
@@ -107,12 +117,13 @@ internal sealed class ComposeScope
 
     /// <summary>Gets whether a value contains variables that stay as they are, also in a list or a mapping.</summary>
     /// <returns>True if at least one text has such a variable.</returns>
-    public bool KeepsAny(ComposeNode node) => node switch
-    {
-        ComposeMap map => map.Entries.Any(e => KeepsAny(e.Value)),
-        ComposeList list => list.Items.Any(KeepsAny),
-        _ => Keeps(node),
-    };
+    public bool KeepsAny(ComposeNode node) =>
+        node switch
+        {
+            ComposeMap map => map.Entries.Any(e => KeepsAny(e.Value)),
+            ComposeList list => list.Items.Any(KeepsAny),
+            _ => Keeps(node),
+        };
 
     /// <summary>Prepares a text that does not come from a Compose file, for example the value of a variable.</summary>
     /// <param name="text">The text. It contains no variables.</param>
@@ -133,7 +144,8 @@ internal sealed class ComposeScope
 
     /// <summary>Gets whether a path is absolute on Windows. The nodes can have another operating system than this machine.</summary>
     /// <returns>True for a path with a drive, and for a named pipe.</returns>
-    public static bool IsWindowsPath(string path) => path.StartsWith(@"\\", StringComparison.Ordinal)
+    public static bool IsWindowsPath(string path) =>
+        path.StartsWith(@"\\", StringComparison.Ordinal)
         || (path.Length > 2 && char.IsAsciiLetter(path[0]) && path[1] == ':' && path[2] is '\\' or '/');
 
     /// <summary>Makes a path absolute.</summary>
@@ -164,7 +176,10 @@ internal sealed class ComposeScope
         var variables = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string file in files ?? [Path.Combine(Directory, DefaultVariableFile)])
         {
-            byte[] data = files is not null ? ReadData(file) : System.IO.Directory.Exists(file) ? [] : TryReadData(file) ?? [];
+            byte[] data =
+                files is not null ? ReadData(file)
+                : System.IO.Directory.Exists(file) ? []
+                : TryReadData(file) ?? [];
             foreach ((string name, string value) in VariableFile.ReadVariables(file, ToText(data), Expand))
             {
                 variables[name] = value;
@@ -178,11 +193,12 @@ internal sealed class ComposeScope
 
         return variables;
 
-        string Expand(ComposePosition at, string text) => ExpandText(at, text, name => own.GetValueOrDefault(name) ?? variables.GetValueOrDefault(name));
+        string Expand(ComposePosition at, string text) =>
+            ExpandText(at, text, name => own.GetValueOrDefault(name) ?? variables.GetValueOrDefault(name));
     }
 
-    private string ExpandText(ComposePosition at, string text, Func<string, string?> find) => new VariableTemplate(
-        at, find, name => Warn(at, $"the variable {name} is not set, so an empty text replaces it")).Expand(text);
+    private string ExpandText(ComposePosition at, string text, Func<string, string?> find) =>
+        new VariableTemplate(at, find, name => Warn(at, $"the variable {name} is not set, so an empty text replaces it")).Expand(text);
 
     private byte[]? TryReadData(string path)
     {
@@ -203,5 +219,8 @@ internal sealed class ComposeScope
     private static string ToText(byte[] data) => Encoding.UTF8.GetString(data).TrimStart('\uFEFF');
 
     private static IEnumerable<KeyValuePair<string, string>> GetEnvironment() =>
-        Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().Select(static e => KeyValuePair.Create((string)e.Key, (string?)e.Value ?? ""));
+        Environment
+            .GetEnvironmentVariables()
+            .Cast<DictionaryEntry>()
+            .Select(static e => KeyValuePair.Create((string)e.Key, (string?)e.Value ?? ""));
 }

@@ -9,18 +9,20 @@ namespace Swarm.Compose;
 /// </summary>
 internal static class EnvironmentFileShape
 {
-    private static readonly Shape _file = Shapes.Keys(new()
-    {
-        ["path"] = Shapes.Text,
-        ["required"] = Shapes.Flag,
-
-        // The only format of the Compose specification is "raw". The files are always read in this way.
-        ["format"] = static (node, scope) =>
+    private static readonly Shape _file = Shapes.Keys(
+        new()
         {
-            Shapes.OneOf("raw")(node, scope);
-            return null;
-        },
-    });
+            ["path"] = Shapes.Text,
+            ["required"] = Shapes.Flag,
+
+            // The only format of the Compose specification is "raw". The files are always read in this way.
+            ["format"] = static (node, scope) =>
+            {
+                Shapes.OneOf("raw")(node, scope);
+                return null;
+            },
+        }
+    );
 
     /// <summary>Brings the key into its long form.</summary>
     /// <param name="node">The value of the key.</param>
@@ -31,7 +33,8 @@ internal static class EnvironmentFileShape
         return new ComposeList(
             node.At,
             [.. items.Select(i => i is ComposeScalar ? new ComposeMap(i.At, []).With("path", i) : (ComposeMap)_file(i, scope)!)],
-            node.Merge);
+            node.Merge
+        );
     }
 
     /// <summary>Makes the paths absolute, because another Compose file can inherit them.</summary>
@@ -58,7 +61,10 @@ internal static class EnvironmentFileShape
             foreach (ComposeEntry variable in VariableFile.ReadEnvironment(file.Text("path"), text, scope.FindVariable))
             {
                 string value = ((ComposeScalar)variable.Value).Text;
-                string? unusual = VariableFile.IsQuoted(value) ? "quotes are" : value.Contains(" #", StringComparison.Ordinal) ? "comment is" : null;
+                string? unusual =
+                    VariableFile.IsQuoted(value) ? "quotes are"
+                    : value.Contains(" #", StringComparison.Ordinal) ? "comment is"
+                    : null;
                 if (unusual is not null)
                 {
                     scope.Warn(variable.At, $"the {unusual} a part of the value of {variable.Key}, as with docker stack deploy");

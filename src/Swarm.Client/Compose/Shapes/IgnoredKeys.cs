@@ -60,5 +60,6 @@ internal static class IgnoredKeys
     };
 
     /// <summary>Gets the form of each of these keys. It removes the key, and the user receives a warning.</summary>
-    public static IEnumerable<KeyValuePair<string, Shape>> OfServices => _reasons.Select(static r => KeyValuePair.Create(r.Key, Shapes.Ignored(r.Value)));
+    public static IEnumerable<KeyValuePair<string, Shape>> OfServices =>
+        _reasons.Select(static r => KeyValuePair.Create(r.Key, Shapes.Ignored(r.Value)));
 }

@@ -17,39 +17,42 @@ internal static partial class MountShape
         // Texts with variables have no long form, and the order of the mounts must not change.
         var list = (ComposeList)Shapes.Texts(node, scope)!;
         return scope.KeepsAny(list)
-            ? list : new ComposeList(list.At, [.. list.Items.OfType<ComposeScalar>().Select(i => ReadMemory(i, scope))], list.Merge);
+            ? list
+            : new ComposeList(list.At, [.. list.Items.OfType<ComposeScalar>().Select(i => ReadMemory(i, scope))], list.Merge);
     };
 
     private static readonly string[] _propagations = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
 
-    private static readonly Shape _fields = Shapes.Keys(new()
-    {
-        ["type"] = Shapes.OneOf("volume", "bind", "tmpfs", "npipe", "cluster", "image"),
-        ["source"] = Shapes.Text,
-        ["target"] = Shapes.Text,
-        ["read_only"] = Shapes.Flag,
-        ["consistency"] = Shapes.OneOf("default", "consistent", "cached", "delegated"),
-        ["bind"] = Shapes.Keys(new()
+    private static readonly Shape _fields = Shapes.Keys(
+        new()
         {
-            ["propagation"] = Shapes.OneOf(_propagations),
-            ["create_host_path"] = Shapes.Flag,
-            ["recursive"] = Shapes.OneOf("enabled", "disabled", "writable", "readonly"),
-            ["selinux"] = Shapes.Ignored("use security_opt, such as label=type:TYPE"),
-        }),
-        ["volume"] = Shapes.Keys(new()
-        {
-            ["nocopy"] = Shapes.Flag,
-            ["subpath"] = Shapes.Text,
-            ["labels"] = Shapes.Labels,
-        }),
-        ["tmpfs"] = Shapes.Keys(new()
-        {
-            ["size"] = Shapes.Bytes,
-            ["mode"] = Shapes.Mode(ComposeText.MaxMode),
-        }),
-        ["image"] = Shapes.Keys(new() { ["subpath"] = Shapes.Text }),
-        ["cluster"] = static (_, _) => null,
-    });
+            ["type"] = Shapes.OneOf("volume", "bind", "tmpfs", "npipe", "cluster", "image"),
+            ["source"] = Shapes.Text,
+            ["target"] = Shapes.Text,
+            ["read_only"] = Shapes.Flag,
+            ["consistency"] = Shapes.OneOf("default", "consistent", "cached", "delegated"),
+            ["bind"] = Shapes.Keys(
+                new()
+                {
+                    ["propagation"] = Shapes.OneOf(_propagations),
+                    ["create_host_path"] = Shapes.Flag,
+                    ["recursive"] = Shapes.OneOf("enabled", "disabled", "writable", "readonly"),
+                    ["selinux"] = Shapes.Ignored("use security_opt, such as label=type:TYPE"),
+                }
+            ),
+            ["volume"] = Shapes.Keys(
+                new()
+                {
+                    ["nocopy"] = Shapes.Flag,
+                    ["subpath"] = Shapes.Text,
+                    ["labels"] = Shapes.Labels,
+                }
+            ),
+            ["tmpfs"] = Shapes.Keys(new() { ["size"] = Shapes.Bytes, ["mode"] = Shapes.Mode(ComposeText.MaxMode) }),
+            ["image"] = Shapes.Keys(new() { ["subpath"] = Shapes.Text }),
+            ["cluster"] = static (_, _) => null,
+        }
+    );
 
     private static ComposeNode? Read(ComposeNode node, ComposeScope scope)
     {
@@ -130,7 +133,10 @@ internal static partial class MountShape
                     mount = mount.WithDefault(mode, "tmpfs", key);
                     break;
                 case "ro" or "rw":
-                    mount = key == "ro" ? mount.With("read_only", new ComposeScalar(scalar.At, "true", isQuoted: false)) : mount.Without("read_only");
+                    mount =
+                        key == "ro"
+                            ? mount.With("read_only", new ComposeScalar(scalar.At, "true", isQuoted: false))
+                            : mount.Without("read_only");
                     break;
                 case "noexec" or "nosuid" or "nodev":
                     break; // The engine always sets them.
@@ -146,6 +152,7 @@ internal static partial class MountShape
     // A letter with a colon is a drive of Windows if a path follows it. Otherwise it is the name of a volume.
     [GeneratedRegex(
         @"^(?:(?<source>[A-Za-z]:[\\/][^:]*(?=:(?:[\\/]|[A-Za-z]:))|(?![A-Za-z]:\\)[^:]+):)?(?<target>[A-Za-z]:[\\/][^:]*|[^:]+)(?::(?<options>[^:]+))?$",
-        RegexOptions.ExplicitCapture)]
+        RegexOptions.ExplicitCapture
+    )]
     private static partial Regex Parts();
 }

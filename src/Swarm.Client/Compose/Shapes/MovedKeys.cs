@@ -86,13 +86,16 @@ internal static class MovedKeys
     }
 
     // Only values of Compose files have a path. The other variables are from env_file.
-    private static ComposeMap WithoutFileVariables(ComposeMap service) => service.Find(Variables) switch
-    {
-        ComposeMap map => service.With(Variables, map.With([.. map.Entries.Where(static v => v.At.Path.Length > 0)])),
-        ComposeList list => service.With(
-            Variables, new ComposeList(list.At, [.. list.Items.Where(static v => v.At.Path.Length > 0)], list.Merge)),
-        _ => service,
-    };
+    private static ComposeMap WithoutFileVariables(ComposeMap service) =>
+        service.Find(Variables) switch
+        {
+            ComposeMap map => service.With(Variables, map.With([.. map.Entries.Where(static v => v.At.Path.Length > 0)])),
+            ComposeList list => service.With(
+                Variables,
+                new ComposeList(list.At, [.. list.Items.Where(static v => v.At.Path.Length > 0)], list.Merge)
+            ),
+            _ => service,
+        };
 
     // A mount of the key volumes has a key for its type, so the type has its own place. In the key tmpfs, the complete text is one place.
     private static bool IsMoved(ComposeNode node) =>
@@ -101,10 +104,18 @@ internal static class MovedKeys
     private static bool HasTag(ComposeMap service, string key) => service.FindAny(key) is { Merge: not MergeMode.Combine };
 
     // Adds a value to the value of another key. The tags of both keys stay, because they change the values of earlier files.
-    private static ComposeMap Add(ComposeMap service, string key, ComposeNode value, string successor, Func<ComposeNode, ComposeNode> combine)
+    private static ComposeMap Add(
+        ComposeMap service,
+        string key,
+        ComposeNode value,
+        string successor,
+        Func<ComposeNode, ComposeNode> combine
+    )
     {
-        service = value.Merge == MergeMode.Combine
-            ? service.Without(key) : service.With(key, new ComposeScalar(value.At, "", isQuoted: false, MergeMode.Remove));
+        service =
+            value.Merge == MergeMode.Combine
+                ? service.Without(key)
+                : service.With(key, new ComposeScalar(value.At, "", isQuoted: false, MergeMode.Remove));
         ComposeNode? own = service.FindAny(successor);
         ComposeNode all = own is null or { Merge: MergeMode.Remove } ? value : combine(own.With(MergeMode.Combine));
         return service.With(successor, all.With(own is null or { Merge: MergeMode.Combine } ? MergeMode.Combine : MergeMode.Replace));

@@ -9,20 +9,23 @@ namespace Swarm.Compose;
 internal static class PortShape
 {
     /// <summary>The list of ports. One text can describe a range, so the long form can have more ports.</summary>
-    public static readonly Shape List = static (node, scope) => node is ComposeList list
-        ? new ComposeList(list.At, [.. list.Items.SelectMany(i => Read(i, scope))], list.Merge)
-        : throw node.Expected("a list");
+    public static readonly Shape List = static (node, scope) =>
+        node is ComposeList list
+            ? new ComposeList(list.At, [.. list.Items.SelectMany(i => Read(i, scope))], list.Merge)
+            : throw node.Expected("a list");
 
-    private static readonly Shape _fields = Shapes.Keys(new()
-    {
-        ["target"] = Shapes.Number,
-        ["published"] = ReadPublished,
-        ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
-        ["mode"] = Shapes.OneOf("ingress", "host"),
-        ["host_ip"] = Shapes.Value(NetworkText.ParseAddress),
-        ["name"] = Shapes.Text,
-        ["app_protocol"] = Shapes.Ignored("a port forwards all data"),
-    });
+    private static readonly Shape _fields = Shapes.Keys(
+        new()
+        {
+            ["target"] = Shapes.Number,
+            ["published"] = ReadPublished,
+            ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
+            ["mode"] = Shapes.OneOf("ingress", "host"),
+            ["host_ip"] = Shapes.Value(NetworkText.ParseAddress),
+            ["name"] = Shapes.Text,
+            ["app_protocol"] = Shapes.Ignored("a port forwards all data"),
+        }
+    );
 
     private static IEnumerable<ComposeNode> Read(ComposeNode node, ComposeScope scope)
     {
@@ -52,7 +55,10 @@ internal static class PortShape
         int dash = scope.Keeps(node) ? -1 : published.Text.IndexOf('-', StringComparison.Ordinal);
         if (dash > 0)
         {
-            scope.Warn(node.At, "only the first port of this range is published: use a text such as 8080-8081:80-81 to publish several ports");
+            scope.Warn(
+                node.At,
+                "only the first port of this range is published: use a text such as 8080-8081:80-81 to publish several ports"
+            );
             published = new ComposeScalar(node.At, published.Text[..dash]);
         }
 
@@ -60,9 +66,13 @@ internal static class PortShape
     }
 
     // In Compose files, a port with fields is a mapping.
-    private static IReadOnlyList<PortPublication> ParseShort(string text) => text.AsSpan().ContainsAny(',', '=')
-        ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "use PUBLISHED:TARGET, such as 8080:80, or a mapping with target and published")
-        : PublishText.Parse(text);
+    private static IReadOnlyList<PortPublication> ParseShort(string text) =>
+        text.AsSpan().ContainsAny(',', '=')
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "use PUBLISHED:TARGET, such as 8080:80, or a mapping with target and published"
+            )
+            : PublishText.Parse(text);
 
     private static ComposeMap Write(ComposePosition at, PortPublication port)
     {

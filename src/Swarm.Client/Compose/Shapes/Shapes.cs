@@ -23,129 +23,144 @@ internal static class Shapes
     public static readonly Shape Bytes = Value(SpecText.ParseBytes);
 
     /// <summary>One text or a list of texts. The long form is a list.</summary>
-    public static readonly Shape Texts = static (node, scope) => node is ComposeScalar
-        ? new ComposeList(node.At, [node], node.Merge) : List(Text)(node, scope);
+    public static readonly Shape Texts = static (node, scope) =>
+        node is ComposeScalar ? new ComposeList(node.At, [node], node.Merge) : List(Text)(node, scope);
 
     /// <summary>A command line, or the list of its words. The long form is a list.</summary>
-    public static readonly Shape Words = static (node, scope) => scope.Keeps(node) ? node
+    public static readonly Shape Words = static (node, scope) =>
+        scope.Keeps(node) ? node
         : node is ComposeScalar scalar
             ? new ComposeList(node.At, [.. scalar.Parse(SpecText.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge)
-            : List(Text)(node, scope);
+        : List(Text)(node, scope);
 
     /// <summary>A mapping of texts, or a list of NAME=VALUE. The long form is a mapping. Names without a value have an empty text.</summary>
     public static readonly Shape Labels = static (node, scope) => ReadPairs(node, scope, static at => new ComposeScalar(at, ""));
 
     /// <summary>A mapping of texts, or a list of NAME=VALUE. The long form is a mapping. Names without a value have no value.</summary>
-    public static readonly Shape Pairs = static (node, scope) => ReadPairs(node, scope, static at => new ComposeScalar(at, "", isQuoted: false));
+    public static readonly Shape Pairs = static (node, scope) =>
+        ReadPairs(node, scope, static at => new ComposeScalar(at, "", isQuoted: false));
 
     /// <summary>Creates the form of a text that has a format.</summary>
     /// <param name="parse">Parses the text. Its error describes the format.</param>
     /// <returns>The form.</returns>
-    public static Shape Value<T>(Func<string, T> parse) => (node, scope) =>
-    {
-        ComposeScalar scalar = RequireScalar(node);
-        if (!scope.Keeps(scalar))
+    public static Shape Value<T>(Func<string, T> parse) =>
+        (node, scope) =>
         {
-            scalar.Parse(parse);
-        }
+            ComposeScalar scalar = RequireScalar(node);
+            if (!scope.Keeps(scalar))
+            {
+                scalar.Parse(parse);
+            }
 
-        return node;
-    };
+            return node;
+        };
 
     /// <summary>Creates the form of a text that must be one of several words.</summary>
     /// <returns>The form.</returns>
-    public static Shape OneOf(params string[] words) => Value(text => words.Contains(text)
-        ? text : throw new SwarmException(
-            SwarmErrorCode.InvalidArgument, words.Length == 1 ? $"use {words[0]}" : $"use {string.Join(", ", words[..^1])} or {words[^1]}"));
+    public static Shape OneOf(params string[] words) =>
+        Value(text =>
+            words.Contains(text)
+                ? text
+                : throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    words.Length == 1 ? $"use {words[0]}" : $"use {string.Join(", ", words[..^1])} or {words[^1]}"
+                )
+        );
 
     /// <summary>Creates the form of the permissions of a file. As in Docker Compose, a text is an octal number, and a number is as in YAML.</summary>
     /// <param name="max">The highest valid mode.</param>
     /// <returns>The form.</returns>
-    public static Shape Mode(uint max) => (node, scope) =>
-    {
-        ComposeScalar scalar = RequireScalar(node);
-        if (scope.Keeps(scalar))
+    public static Shape Mode(uint max) =>
+        (node, scope) =>
         {
-            return node;
-        }
+            ComposeScalar scalar = RequireScalar(node);
+            if (scope.Keeps(scalar))
+            {
+                return node;
+            }
 
-        bool isDecimal = !scalar.Text.StartsWith('0');
-        scalar = isDecimal && scalar.IsQuoted ? new ComposeScalar(node.At, "0" + scalar.Text, isQuoted: true, node.Merge) : scalar;
-        scalar.Parse(text => ComposeText.ParseMode(text, max));
-        if (isDecimal && !scalar.IsQuoted && scalar.Text.Length > 2 && !scalar.Text.AsSpan().ContainsAnyExceptInRange('0', '7'))
-        {
-            scope.Warn(node.At, $"{scalar.Text} is a decimal number: write 0{scalar.Text} if you mean the octal permissions");
-        }
+            bool isDecimal = !scalar.Text.StartsWith('0');
+            scalar = isDecimal && scalar.IsQuoted ? new ComposeScalar(node.At, "0" + scalar.Text, isQuoted: true, node.Merge) : scalar;
+            scalar.Parse(text => ComposeText.ParseMode(text, max));
+            if (isDecimal && !scalar.IsQuoted && scalar.Text.Length > 2 && !scalar.Text.AsSpan().ContainsAnyExceptInRange('0', '7'))
+            {
+                scope.Warn(node.At, $"{scalar.Text} is a decimal number: write 0{scalar.Text} if you mean the octal permissions");
+            }
 
-        return scalar;
-    };
+            return scalar;
+        };
 
     /// <summary>Creates the form of a list.</summary>
     /// <param name="item">The form of each value.</param>
     /// <returns>The form.</returns>
-    public static Shape List(Shape item) => (node, scope) => node is ComposeList list
-        ? new ComposeList(list.At, [.. list.Items.Select(i => Apply(item, i, scope)).OfType<ComposeNode>()], list.Merge)
-        : throw node.Expected("a list");
+    public static Shape List(Shape item) =>
+        (node, scope) =>
+            node is ComposeList list
+                ? new ComposeList(list.At, [.. list.Items.Select(i => Apply(item, i, scope)).OfType<ComposeNode>()], list.Merge)
+                : throw node.Expected("a list");
 
     /// <summary>Creates the form of a mapping with any names, for example of all services. A name without a value has an empty mapping.</summary>
     /// <param name="value">The form of each value.</param>
     /// <returns>The form.</returns>
-    public static Shape Named(Shape value) => (node, scope) =>
-    {
-        ComposeMap map = RequireMap(node);
-        var entries = new List<ComposeEntry>(map.Entries.Count);
-        foreach (ComposeEntry entry in map.Entries)
+    public static Shape Named(Shape value) =>
+        (node, scope) =>
         {
-            ComposeNode given = entry.Value.IsNull ? new ComposeMap(entry.At, [], entry.Value.Merge) : entry.Value;
-            if (Apply(value, given, scope) is { } result)
+            ComposeMap map = RequireMap(node);
+            var entries = new List<ComposeEntry>(map.Entries.Count);
+            foreach (ComposeEntry entry in map.Entries)
             {
-                entries.Add(entry with { Value = result });
+                ComposeNode given = entry.Value.IsNull ? new ComposeMap(entry.At, [], entry.Value.Merge) : entry.Value;
+                if (Apply(value, given, scope) is { } result)
+                {
+                    entries.Add(entry with { Value = result });
+                }
             }
-        }
 
-        return map.With(entries);
-    };
+            return map.With(entries);
+        };
 
     /// <summary>Creates the form of a mapping with fixed keys. Keys without a value are removed.</summary>
     /// <param name="keys">The form of the value of each key.</param>
     /// <returns>The form.</returns>
     /// <remarks>Keys that start with <c>x-</c> are valid everywhere. They stay as they are.</remarks>
-    public static Shape Keys(Dictionary<string, Shape> keys) => (node, scope) =>
-    {
-        ComposeMap map = RequireMap(node);
-        var entries = new List<ComposeEntry>(map.Entries.Count);
-        List<ComposeEntry> unknown = [];
-        foreach (ComposeEntry entry in map.Entries)
+    public static Shape Keys(Dictionary<string, Shape> keys) =>
+        (node, scope) =>
         {
-            if (keys.TryGetValue(entry.Key, out Shape? shape))
+            ComposeMap map = RequireMap(node);
+            var entries = new List<ComposeEntry>(map.Entries.Count);
+            List<ComposeEntry> unknown = [];
+            foreach (ComposeEntry entry in map.Entries)
             {
-                bool hasValue = !entry.Value.IsNull || entry.Value.Merge == MergeMode.Remove;
-                if (hasValue && Apply(shape, entry.Value, scope) is { } value)
+                if (keys.TryGetValue(entry.Key, out Shape? shape))
                 {
-                    entries.Add(entry with { Value = value });
+                    bool hasValue = !entry.Value.IsNull || entry.Value.Merge == MergeMode.Remove;
+                    if (hasValue && Apply(shape, entry.Value, scope) is { } value)
+                    {
+                        entries.Add(entry with { Value = value });
+                    }
+                }
+                else if (IsFree(entry.Key))
+                {
+                    entries.Add(entry);
+                }
+                else
+                {
+                    unknown.Add(entry);
                 }
             }
-            else if (IsFree(entry.Key))
-            {
-                entries.Add(entry);
-            }
-            else
-            {
-                unknown.Add(entry);
-            }
-        }
 
-        return unknown.Count == 0 ? map.With(entries) : throw UnknownKeys.Reject(unknown, keys.Keys);
-    };
+            return unknown.Count == 0 ? map.With(entries) : throw UnknownKeys.Reject(unknown, keys.Keys);
+        };
 
     /// <summary>Creates the form of a key that has no effect in a cluster. The user receives a warning.</summary>
     /// <param name="reason">Why it has no effect, or what to do.</param>
     /// <returns>The form.</returns>
-    public static Shape Ignored(string reason) => (node, scope) =>
-    {
-        scope.Warn(node.At, $"this key is ignored: {reason}");
-        return null;
-    };
+    public static Shape Ignored(string reason) =>
+        (node, scope) =>
+        {
+            scope.Warn(node.At, $"this key is ignored: {reason}");
+            return null;
+        };
 
     /// <summary>Gets whether a key can have any value.</summary>
     public static bool IsFree(string key) => key.StartsWith("x-", StringComparison.Ordinal);
@@ -177,8 +192,16 @@ internal static class Shapes
     {
         if (node is ComposeMap map)
         {
-            return map.With([.. map.Entries.Select(e => e.Value.Merge == MergeMode.Remove ? e
-                : e with { Value = e.Value.IsNull ? createMissing(e.At) : Normalize(RequireScalar(e.Value), scope) })]);
+            return map.With([
+                .. map.Entries.Select(e =>
+                    e.Value.Merge == MergeMode.Remove
+                        ? e
+                        : e with
+                        {
+                            Value = e.Value.IsNull ? createMissing(e.At) : Normalize(RequireScalar(e.Value), scope),
+                        }
+                ),
+            ]);
         }
 
         ComposeScalar[] items = [.. (node as ComposeList ?? throw node.Expected("a mapping or a list")).Items.Select(RequireScalar)];

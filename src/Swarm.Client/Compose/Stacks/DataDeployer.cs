@@ -27,11 +27,17 @@ internal sealed class DataDeployer(SwarmClient client)
     /// <returns>False if nothing has changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public Task<bool> UpdateAsync(Secret latest, SecretSpec desired, CancellationToken cancellationToken) =>
-        UpdateAsync(client.Secrets, latest, desired, spec =>
-        {
-            (spec.Data, spec.Driver, spec.Templating) = (desired.Data, desired.Driver, desired.Templating);
-            SetLabels(spec.Annotations, desired.Annotations, latest);
-        }, cancellationToken);
+        UpdateAsync(
+            client.Secrets,
+            latest,
+            desired,
+            spec =>
+            {
+                (spec.Data, spec.Driver, spec.Templating) = (desired.Data, desired.Driver, desired.Templating);
+                SetLabels(spec.Annotations, desired.Annotations, latest);
+            },
+            cancellationToken
+        );
 
     /// <summary>Changes a config.</summary>
     /// <param name="latest">The latest version.</param>
@@ -40,14 +46,25 @@ internal sealed class DataDeployer(SwarmClient client)
     /// <returns>False if nothing has changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public Task<bool> UpdateAsync(Config latest, ConfigSpec desired, CancellationToken cancellationToken) =>
-        UpdateAsync(client.Configs, latest, desired, spec =>
-        {
-            (spec.Data, spec.Templating) = (desired.Data, desired.Templating);
-            SetLabels(spec.Annotations, desired.Annotations, latest);
-        }, cancellationToken);
+        UpdateAsync(
+            client.Configs,
+            latest,
+            desired,
+            spec =>
+            {
+                (spec.Data, spec.Templating) = (desired.Data, desired.Templating);
+                SetLabels(spec.Annotations, desired.Annotations, latest);
+            },
+            cancellationToken
+        );
 
     private static async Task<bool> UpdateAsync<T, TSpec, TFilters>(
-        DataOperations<T, TSpec, TFilters> data, T latest, TSpec desired, Action<TSpec> change, CancellationToken cancellationToken)
+        DataOperations<T, TSpec, TFilters> data,
+        T latest,
+        TSpec desired,
+        Action<TSpec> change,
+        CancellationToken cancellationToken
+    )
         where T : class, IStoreObject
         where TSpec : IDeepCloneable<TSpec>
         where TFilters : class, IDeepCloneable<TFilters>, new()

@@ -19,7 +19,12 @@ public sealed class DeployedStack
     /// <param name="secrets">All secrets of the cluster.</param>
     /// <param name="configs">All configs of the cluster.</param>
     public DeployedStack(
-        string name, IEnumerable<Service> services, IEnumerable<Network> networks, IEnumerable<Secret> secrets, IEnumerable<Config> configs)
+        string name,
+        IEnumerable<Service> services,
+        IEnumerable<Network> networks,
+        IEnumerable<Secret> secrets,
+        IEnumerable<Config> configs
+    )
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(services);
@@ -92,15 +97,18 @@ public sealed class DeployedStack
             return named;
         }
 
-        return DataVersion.Sort(versions.Where(v => IsSame(DataVersion.Of(v.GetAnnotations()).Name, name))) is [.., var latest] ? latest : null;
+        return DataVersion.Sort(versions.Where(v => IsSame(DataVersion.Of(v.GetAnnotations()).Name, name))) is [.., var latest]
+            ? latest
+            : null;
     }
 
     private static bool IsSame(string first, string second) => string.Equals(first, second, StringComparison.OrdinalIgnoreCase);
 
     private T[] Select<T>(IEnumerable<T> objects)
         where T : class, IStoreObject =>
-    [
-        .. objects.Where(o => o.GetAnnotations()?.Labels.TryGetValue(StackLabels.Namespace, out string? stack) == true && stack == Name)
-            .OrderBy(static o => o.Name, StringComparer.Ordinal),
-    ];
+        [
+            .. objects
+                .Where(o => o.GetAnnotations()?.Labels.TryGetValue(StackLabels.Namespace, out string? stack) == true && stack == Name)
+                .OrderBy(static o => o.Name, StringComparer.Ordinal),
+        ];
 }

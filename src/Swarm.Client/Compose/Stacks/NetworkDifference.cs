@@ -25,7 +25,8 @@ internal static class NetworkDifference
         return parts.Where(static p => !p.IsSame).Select(static p => p.Key);
     }
 
-    private static string GetDriver(NetworkSpec spec) => spec.DriverConfig is { Name.Length: > 0 } driver ? driver.Name : NetworkObjects.Overlay;
+    private static string GetDriver(NetworkSpec spec) =>
+        spec.DriverConfig is { Name.Length: > 0 } driver ? driver.Name : NetworkObjects.Overlay;
 
     private static string GetIpamDriver(NetworkSpec spec) =>
         spec.Ipam?.Driver is { Name.Length: > 0 } driver ? driver.Name : NetworkObjects.DefaultAddressDriver;
@@ -54,6 +55,8 @@ internal static class NetworkDifference
 
     // The option for encryption has an effect with each value.
     private static bool HasSame(MapField<string, string>? desired, MapField<string, string>? stored) =>
-        (desired?.Count ?? 0) == (stored?.Count ?? 0) && (stored ?? []).All(
-            p => desired!.TryGetValue(p.Key, out string? value) && (value == p.Value || p.Key == NetworkObjects.EncryptedOption));
+        (desired?.Count ?? 0) == (stored?.Count ?? 0)
+        && (stored ?? []).All(p =>
+            desired!.TryGetValue(p.Key, out string? value) && (value == p.Value || p.Key == NetworkObjects.EncryptedOption)
+        );
 }

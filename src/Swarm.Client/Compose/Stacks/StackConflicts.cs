@@ -23,7 +23,9 @@ internal static class StackConflicts
         Service[] others = [.. deployed.AllServices.Except(removed).Where(s => !names.Contains(ObjectNaming.GetName(s)))];
         foreach (Service taken in deployed.AllServices.Except(deployed.Services).Where(s => names.Contains(ObjectNaming.GetName(s))))
         {
-            throw Reject($"service {ObjectNaming.GetName(taken)} exists, but does not belong to stack {stack.Name}: remove it, or use another name");
+            throw Reject(
+                $"service {ObjectNaming.GetName(taken)} exists, but does not belong to stack {stack.Name}: remove it, or use another name"
+            );
         }
 
         foreach (ServiceSpec spec in stack.Services)
@@ -65,8 +67,12 @@ internal static class StackConflicts
     /// <exception cref="SwarmException">FailedPrecondition: services exchange their ports.</exception>
     public static List<ServiceSpec> Order(IEnumerable<ServiceSpec> services, DeployedStack deployed)
     {
-        List<ServiceSpec> rest = [.. services], ordered = [];
-        Dictionary<string, Service?> stored = rest.ToDictionary(static s => s.Annotations.Name, s => deployed.FindService(s.Annotations.Name));
+        List<ServiceSpec> rest = [.. services],
+            ordered = [];
+        Dictionary<string, Service?> stored = rest.ToDictionary(
+            static s => s.Annotations.Name,
+            s => deployed.FindService(s.Annotations.Name)
+        );
         while (rest.Count > 0)
         {
             // A service gets a port after its former service has released it. If another service must complete first, it gets its new spec
@@ -74,8 +80,10 @@ internal static class StackConflicts
             IEnumerable<ServiceSpec> free = rest.Where(s => !rest.Exists(o => HoldsPort(o, s)));
             ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => StartOrder.MustComplete(s.Annotations, o.Annotations.Name)))
                 ?? free.FirstOrDefault()
-                ?? throw Reject($"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} exchange their ports: "
-                    + "first deploy the stack without the ports of one of them");
+                ?? throw Reject(
+                    $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} exchange their ports: "
+                        + "first deploy the stack without the ports of one of them"
+                );
             ordered.Add(next);
             rest.RemoveAll(s => ReferenceEquals(s, next));
         }
@@ -83,20 +91,26 @@ internal static class StackConflicts
         return ordered;
 
         bool HoldsPort(ServiceSpec holder, ServiceSpec spec) =>
-            !ReferenceEquals(holder, spec) && stored[holder.Annotations.Name] is { } old && FindPort(spec, old.Spec, old.Endpoint) is not null;
+            !ReferenceEquals(holder, spec)
+            && stored[holder.Annotations.Name] is { } old
+            && FindPort(spec, old.Spec, old.Endpoint) is not null;
     }
 
     private static void RequireOtherPorts(ServiceSpec spec, ServiceSpec other, Endpoint? assigned)
     {
         if (FindPort(spec, other, assigned) is { } port)
         {
-            throw Reject($"service {spec.Annotations.Name} needs port {port.PublishedPort}, but it is already in use by service "
-                + $"{other.Annotations?.Name}: publish another port, or remove that service");
+            throw Reject(
+                $"service {spec.Annotations.Name} needs port {port.PublishedPort}, but it is already in use by service "
+                    + $"{other.Annotations?.Name}: publish another port, or remove that service"
+            );
         }
     }
 
-    private static PortConfig? FindPort(ServiceSpec spec, ServiceSpec other, Endpoint? assigned) => spec.Endpoint?.Ports.FirstOrDefault(
-        port => (other.Endpoint?.Ports ?? []).Concat(assigned?.Ports ?? []).Any(used => port.ConflictsWith(used)));
+    private static PortConfig? FindPort(ServiceSpec spec, ServiceSpec other, Endpoint? assigned) =>
+        spec.Endpoint?.Ports.FirstOrDefault(port =>
+            (other.Endpoint?.Ports ?? []).Concat(assigned?.Ports ?? []).Any(used => port.ConflictsWith(used))
+        );
 
     private static void RequireFree(Stack stack, NetworkSpec spec, DeployedStack deployed)
     {
@@ -108,7 +122,9 @@ internal static class StackConflicts
                 return;
             }
 
-            throw Reject($"network {name} exists, but does not belong to stack {stack.Name}: add external: true to the file, or use another name");
+            throw Reject(
+                $"network {name} exists, but does not belong to stack {stack.Name}: add external: true to the file, or use another name"
+            );
         }
 
         var created = new Network { Spec = spec };
@@ -116,16 +132,23 @@ internal static class StackConflicts
         {
             foreach (IPNetwork subnet in GetSubnets(created).Where(s => GetSubnets(other).Any(taken => IpRanges.Overlap(s, taken))))
             {
-                throw Reject($"the subnet {subnet} of network {name} overlaps with network {ObjectNaming.GetName(other)}: use another subnet"
-                    + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and deploy the stack again" : ""));
+                throw Reject(
+                    $"the subnet {subnet} of network {name} overlaps with network {ObjectNaming.GetName(other)}: use another subnet"
+                        + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and deploy the stack again" : "")
+                );
             }
         }
     }
 
     // The allocator may not have processed a network yet.
-    private static IEnumerable<IPNetwork> GetSubnets(Network network) => network.GetSubnets().Concat(
-        (network.Spec?.Ipam?.Configs ?? []).Select(static c => IPNetwork.TryParse(c.Subnet, out IPNetwork subnet) ? subnet : default)
-            .Where(static s => s != default && !AddressPoolRules.IsSizeOnly(s)));
+    private static IEnumerable<IPNetwork> GetSubnets(Network network) =>
+        network
+            .GetSubnets()
+            .Concat(
+                (network.Spec?.Ipam?.Configs ?? [])
+                    .Select(static c => IPNetwork.TryParse(c.Subnet, out IPNetwork subnet) ? subnet : default)
+                    .Where(static s => s != default && !AddressPoolRules.IsSizeOnly(s))
+            );
 
     private static SwarmException Reject(string message) => new(SwarmErrorCode.FailedPrecondition, message);
 }

@@ -30,7 +30,11 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         }
 
         Stack prepared = stack.WithServices(services);
-        foreach (StackChange change in StackPlan.Create(prepared, deployed, options.Prune).Where(static c => !IsDeployedService(c) && !IsUnused(c)))
+        foreach (
+            StackChange change in StackPlan
+                .Create(prepared, deployed, options.Prune)
+                .Where(static c => !IsDeployedService(c) && !IsUnused(c))
+        )
         {
             await PrepareAsync(change, deployed, cancellationToken);
         }
@@ -38,7 +42,10 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         // The services need the ids of the new objects.
         deployed = await client.GetStackAsync(stack.Name, cancellationToken);
         var handles = new List<ServiceHandle>();
-        Dictionary<string, StackChange> changes = StackPlan.Create(prepared, deployed).Where(IsDeployedService).ToDictionary(static c => c.Name);
+        Dictionary<string, StackChange> changes = StackPlan
+            .Create(prepared, deployed)
+            .Where(IsDeployedService)
+            .ToDictionary(static c => c.Name);
         foreach (ServiceSpec spec in StackConflicts.Order(services, deployed))
         {
             handles.Add(await DeployAsync(changes[spec.Annotations.Name], spec, deployed, cancellationToken));
@@ -54,8 +61,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         options.Progress?.Report(value);
     }
 
-    private static bool IsDeployedService(StackChange change) =>
-        change.Kind == ObjectKind.Service && change.Action != StackAction.Remove;
+    private static bool IsDeployedService(StackChange change) => change.Kind == ObjectKind.Service && change.Action != StackAction.Remove;
 
     // Services use these objects until they are updated.
     private static bool IsUnused(StackChange change) => change.Kind != ObjectKind.Service && change.Action == StackAction.Remove;
@@ -76,7 +82,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 string kind = external.Kind.ToString().ToLowerInvariant();
                 throw new SwarmException(
                     SwarmErrorCode.NotFound,
-                    $"stack {stack.Name} needs the {kind} {external.Name}, but it does not exist: create it, or remove external: true from the file");
+                    $"stack {stack.Name} needs the {kind} {external.Name}, but it does not exist: create it, or remove external: true from the file"
+                );
             }
         }
     }
@@ -131,14 +138,21 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
     }
 
     private async Task<ServiceHandle> DeployAsync(
-        StackChange change, ServiceSpec spec, DeployedStack deployed, CancellationToken cancellationToken)
+        StackChange change,
+        ServiceSpec spec,
+        DeployedStack deployed,
+        CancellationToken cancellationToken
+    )
     {
         Report(change);
         return change.Action switch
         {
             StackAction.Create => await client.Services.CreateAsync(StackPlan.Complete(spec, null, deployed), cancellationToken),
             StackAction.Update => await client.Services.UpdateAsync(
-                change.Id, stored => StackPlan.Complete(spec, stored, deployed), cancellationToken),
+                change.Id,
+                stored => StackPlan.Complete(spec, stored, deployed),
+                cancellationToken
+            ),
             _ => new ServiceHandle(client.Services, deployed.FindService(change.Name)!),
         };
     }

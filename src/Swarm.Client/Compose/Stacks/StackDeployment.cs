@@ -9,8 +9,11 @@ namespace Swarm.Compose;
 public sealed class StackDeployment
 {
     internal StackDeployment(
-        IReadOnlyList<StackChange> changes, IReadOnlyList<ServiceHandle> services, IReadOnlyList<string> warnings, IReadOnlyList<string> remaining) =>
-        (Changes, Services, Warnings, Remaining) = (changes, services, warnings, remaining);
+        IReadOnlyList<StackChange> changes,
+        IReadOnlyList<ServiceHandle> services,
+        IReadOnlyList<string> warnings,
+        IReadOnlyList<string> remaining
+    ) => (Changes, Services, Warnings, Remaining) = (changes, services, warnings, remaining);
 
     /// <summary>Gets the changes, in their order.</summary>
     public IReadOnlyList<StackChange> Changes { get; }
@@ -34,15 +37,21 @@ public sealed class StackDeployment
     /// <returns>Completes when all services have converged.</returns>
     /// <exception cref="SwarmException">Some services do not converge. The message contains the reason of each service.</exception>
     public async Task WaitAsync(
-        ServiceWaitOptions? options = null, IProgress<ServiceProgress>? progress = null, CancellationToken cancellationToken = default)
+        ServiceWaitOptions? options = null,
+        IProgress<ServiceProgress>? progress = null,
+        CancellationToken cancellationToken = default
+    )
     {
         // All waits start now, so they end after the same time limit.
-        Task[] waits = [.. Services.Select(service =>
-        {
-            ServiceWaitOptions own = options?.Copy() ?? new ServiceWaitOptions();
-            own.AcceptsRollback |= IsUnchanged(service.Id);
-            return service.WaitAsync(own, progress, cancellationToken);
-        })];
+        Task[] waits =
+        [
+            .. Services.Select(service =>
+            {
+                ServiceWaitOptions own = options?.Copy() ?? new ServiceWaitOptions();
+                own.AcceptsRollback |= IsUnchanged(service.Id);
+                return service.WaitAsync(own, progress, cancellationToken);
+            }),
+        ];
         var errors = new List<SwarmException>();
         foreach (Task wait in waits)
         {
@@ -65,5 +74,6 @@ public sealed class StackDeployment
     /// <summary>Gets whether the deployment has not changed a service. An earlier update of it can have failed, which says nothing now.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <returns>True if the cluster already had the spec of the stack.</returns>
-    public bool IsUnchanged(string serviceId) => Changes.Any(c => c.Action == StackAction.Keep && c.Kind == ObjectKind.Service && c.Id == serviceId);
+    public bool IsUnchanged(string serviceId) =>
+        Changes.Any(c => c.Action == StackAction.Keep && c.Kind == ObjectKind.Service && c.Id == serviceId);
 }

@@ -24,7 +24,11 @@ public static class StackExtensions
     /// stack again.
     /// </exception>
     public static Task<StackDeployment> DeployStackAsync(
-        this SwarmClient client, Stack stack, StackDeployOptions? options = null, CancellationToken cancellationToken = default)
+        this SwarmClient client,
+        Stack stack,
+        StackDeployOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(stack);
@@ -43,7 +47,11 @@ public static class StackExtensions
     /// <returns>The objects that stay, with the reasons.</returns>
     /// <exception cref="SwarmException">The cluster cannot be read.</exception>
     public static async Task<IReadOnlyList<string>> PruneStackAsync(
-        this SwarmClient client, Stack stack, IProgress<StackChange>? progress = null, CancellationToken cancellationToken = default)
+        this SwarmClient client,
+        Stack stack,
+        IProgress<StackChange>? progress = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(stack);
         DeployedStack deployed = await client.GetStackAsync(stack.Name, cancellationToken);
@@ -77,7 +85,11 @@ public static class StackExtensions
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The objects. Use <see cref="StackPlan.Create"/> to compare them with a file.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    public static async Task<DeployedStack> GetStackAsync(this SwarmClient client, string name, CancellationToken cancellationToken = default)
+    public static async Task<DeployedStack> GetStackAsync(
+        this SwarmClient client,
+        string name,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         return new DeployedStack(
@@ -85,7 +97,8 @@ public static class StackExtensions
             await client.Services.ListAsync(cancellationToken: cancellationToken),
             await client.Networks.ListAsync(cancellationToken: cancellationToken),
             await client.Secrets.ListAsync(cancellationToken: cancellationToken),
-            await client.Configs.ListAsync(cancellationToken: cancellationToken));
+            await client.Configs.ListAsync(cancellationToken: cancellationToken)
+        );
     }
 
     /// <summary>Lists the stacks that have services.</summary>
@@ -94,14 +107,19 @@ public static class StackExtensions
     /// <returns>The stacks, ordered by name.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public static async Task<IReadOnlyList<StackSummary>> ListStacksAsync(
-        this SwarmClient client, CancellationToken cancellationToken = default)
+        this SwarmClient client,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(client);
         IReadOnlyList<Service> services = await client.Services.ListAsync(
-            new() { Labels = { [StackLabels.Namespace] = "" } }, cancellationToken);
+            new() { Labels = { [StackLabels.Namespace] = "" } },
+            cancellationToken
+        );
         return
         [
-            .. services.GroupBy(static s => s.Spec.Annotations.Labels[StackLabels.Namespace], StringComparer.Ordinal)
+            .. services
+                .GroupBy(static s => s.Spec.Annotations.Labels[StackLabels.Namespace], StringComparer.Ordinal)
                 .Select(static g => new StackSummary(g.Key, g.Count()))
                 .OrderBy(static s => s.Name, StringComparer.Ordinal),
         ];
@@ -122,7 +140,8 @@ public static class StackExtensions
         string name,
         ServiceWaitOptions? wait = null,
         IProgress<StackChange>? progress = null,
-        CancellationToken cancellationToken = default)
+        CancellationToken cancellationToken = default
+    )
     {
         DeployedStack stack = await client.GetStackAsync(name, cancellationToken);
         var changes = new List<StackChange>();
@@ -153,8 +172,12 @@ public static class StackExtensions
             await TryAsync(RemoveAsync(client, item.Kind, item.Id, cancellationToken));
         }
 
-        return errors.Count == 0 ? changes : throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition, $"some objects of stack {name} were not removed: {string.Join("; ", errors)}");
+        return errors.Count == 0
+            ? changes
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"some objects of stack {name} were not removed: {string.Join("; ", errors)}"
+            );
 
         void Report(IStoreObject item)
         {
@@ -175,16 +198,21 @@ public static class StackExtensions
         }
     }
 
-    private static Task RemoveAsync(SwarmClient client, ObjectKind kind, string id, CancellationToken cancellationToken) => kind switch
-    {
-        ObjectKind.Secret => client.Secrets.RemoveAsync(id, cancellationToken),
-        ObjectKind.Config => client.Configs.RemoveAsync(id, cancellationToken),
-        _ => client.Networks.RemoveAsync(id, cancellationToken),
-    };
+    private static Task RemoveAsync(SwarmClient client, ObjectKind kind, string id, CancellationToken cancellationToken) =>
+        kind switch
+        {
+            ObjectKind.Secret => client.Secrets.RemoveAsync(id, cancellationToken),
+            ObjectKind.Config => client.Configs.RemoveAsync(id, cancellationToken),
+            _ => client.Networks.RemoveAsync(id, cancellationToken),
+        };
 
     // Finds a service that used an object before its update. Until the new tasks run, the service can return to its previous spec.
     private static async Task<string?> FindUpdateAsync(
-        SwarmClient client, DeployedStack deployed, string id, CancellationToken cancellationToken)
+        SwarmClient client,
+        DeployedStack deployed,
+        string id,
+        CancellationToken cancellationToken
+    )
     {
         foreach (Service service in deployed.Services.Where(s => Uses(s.PreviousSpec?.Task, id)))
         {
@@ -197,9 +225,12 @@ public static class StackExtensions
         return null;
     }
 
-    private static bool Uses(TaskSpec? task, string id) => task is not null
-        && (task.Networks.Any(n => n.Target == id)
+    private static bool Uses(TaskSpec? task, string id) =>
+        task is not null
+        && (
+            task.Networks.Any(n => n.Target == id)
             || task.ResourceReferences.Any(r => r.ResourceId == id)
             || (task.Container?.Secrets ?? []).Any(s => s.SecretId == id)
-            || (task.Container?.Configs ?? []).Any(c => c.ConfigId == id));
+            || (task.Container?.Configs ?? []).Any(c => c.ConfigId == id)
+        );
 }

@@ -51,8 +51,9 @@ internal sealed class StackImages(StackDeployOptions options)
         }
 
         ServiceSpec spec = desired.Clone();
-        RegistryCredentials? credentials =
-            options.WithRegistryCredentials ? await DockerCredentials.FindAsync(image, cancellationToken: cancellationToken) : null;
+        RegistryCredentials? credentials = options.WithRegistryCredentials
+            ? await DockerCredentials.FindAsync(image, cancellationToken: cancellationToken)
+            : null;
         if (credentials is not null)
         {
             new ServiceBuilder(spec).Container(container => container.Registry(credentials));
@@ -68,7 +69,11 @@ internal sealed class StackImages(StackDeployOptions options)
 
     // As in Docker, a registry that does not respond is not an error: the nodes may be able to use it, or may already have the image.
     private async Task<ResolvedImage?> ResolveAsync(
-        ImageResolver resolver, string image, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        ImageResolver resolver,
+        string image,
+        RegistryCredentials? credentials,
+        CancellationToken cancellationToken
+    )
     {
         if (_resolved.TryGetValue(image, out ResolvedImage? known))
         {

@@ -27,26 +27,34 @@ public static class StackPlan
         ArgumentNullException.ThrowIfNull(stack);
         ArgumentNullException.ThrowIfNull(deployed);
         VolumeDifference.RequireNone(stack, deployed);
-        IEnumerable<Service> removed = deployed.Services
-            .Where(d => prune && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase)));
+        IEnumerable<Service> removed = deployed.Services.Where(d =>
+            prune
+            && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase))
+        );
         StackConflicts.RequireNone(stack, deployed, removed);
 
         // New data becomes a new version, which the services then use.
         HashSet<string> changed =
         [
-            .. stack.Configs.Where(c => HasNewData(c, deployed.FindConfig(c.Annotations.Name)?.Spec)).Select(static c => c.Annotations.Name),
+            .. stack
+                .Configs.Where(c => HasNewData(c, deployed.FindConfig(c.Annotations.Name)?.Spec))
+                .Select(static c => c.Annotations.Name),
         ];
         return
         [
             .. removed.Select(static s => new StackChange(StackAction.Remove, ObjectKind.Service, ObjectNaming.GetName(s), s.Id)),
             .. stack.Networks.Select(n => Compare(ObjectKind.Network, n.Annotations, FindOwn(deployed, n), d => IsSame(stack, n, d))),
-            .. stack.Secrets.Select(s => Compare(ObjectKind.Secret, s.Annotations, deployed.FindSecret(s.Annotations.Name), static _ => false)),
-            .. stack.Configs.Select(c => Compare(ObjectKind.Config, c.Annotations, deployed.FindConfig(c.Annotations.Name), d => IsSame(c, d.Spec))),
-            .. stack.Services.Select(s => Compare(
-                ObjectKind.Service,
-                s.Annotations,
-                deployed.FindService(s.Annotations.Name),
-                d => !UsesAny(s.Task, changed) && Complete(s, d.Spec, deployed).Equals(d.Spec))),
+            .. stack.Secrets.Select(s =>
+                Compare(ObjectKind.Secret, s.Annotations, deployed.FindSecret(s.Annotations.Name), static _ => false)
+            ),
+            .. stack.Configs.Select(c =>
+                Compare(ObjectKind.Config, c.Annotations, deployed.FindConfig(c.Annotations.Name), d => IsSame(c, d.Spec))
+            ),
+            .. stack.Services.Select(s =>
+                Compare(ObjectKind.Service, s.Annotations, deployed.FindService(s.Annotations.Name), d =>
+                    !UsesAny(s.Task, changed) && Complete(s, d.Spec, deployed).Equals(d.Spec)
+                )
+            ),
             .. prune ? FindUnused(stack, deployed) : [],
         ];
     }
@@ -107,29 +115,37 @@ public static class StackPlan
 
     // The networks of a stack have its label.
     private static Network? FindOwn(DeployedStack deployed, NetworkSpec network) =>
-        deployed.Networks.FirstOrDefault(n => string.Equals(ObjectNaming.GetName(n), network.Annotations.Name, StringComparison.OrdinalIgnoreCase));
+        deployed.Networks.FirstOrDefault(n =>
+            string.Equals(ObjectNaming.GetName(n), network.Annotations.Name, StringComparison.OrdinalIgnoreCase)
+        );
 
     private static StackChange Compare<T>(ObjectKind kind, Annotations annotations, T? deployed, Func<T, bool> isSame)
-        where T : class, IStoreObject => deployed is null
-        ? new StackChange(StackAction.Create, kind, annotations.Name)
-        : new StackChange(isSame(deployed) ? StackAction.Keep : StackAction.Update, kind, annotations.Name, deployed.Id);
+        where T : class, IStoreObject =>
+        deployed is null
+            ? new StackChange(StackAction.Create, kind, annotations.Name)
+            : new StackChange(isSame(deployed) ? StackAction.Keep : StackAction.Update, kind, annotations.Name, deployed.Id);
 
     private static bool HasNewData(ConfigSpec desired, ConfigSpec? stored) =>
         stored is not null && !(desired.Data.Equals(stored.Data) && Equals(desired.Templating, stored.Templating));
 
     private static bool UsesAny(TaskSpec task, HashSet<string> configs) =>
         configs.Count > 0
-        && ((task.Container?.Configs ?? []).Any(c => c.ConfigId.Length == 0 && configs.Contains(c.ConfigName))
+        && (
+            (task.Container?.Configs ?? []).Any(c => c.ConfigId.Length == 0 && configs.Contains(c.ConfigName))
             || configs.Contains(task.Container?.Privileges?.CredentialSpec?.Config ?? "")
-            || task.ResourceReferences.Any(r => r.ResourceType == ResourceType.Config && configs.Contains(r.ResourceId)));
+            || task.ResourceReferences.Any(r => r.ResourceType == ResourceType.Config && configs.Contains(r.ResourceId))
+        );
 
     private static bool IsSame(Stack stack, NetworkSpec desired, Network deployed)
     {
         string changed = string.Join(", ", NetworkDifference.Find(desired, deployed.Spec));
-        return changed.Length == 0 ? true : throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition,
-            $"network {desired.Annotations.Name} exists with other values for {changed}, and networks cannot change: use a new key for the network "
-            + $"in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' and deploy the stack again");
+        return changed.Length == 0
+            ? true
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"network {desired.Annotations.Name} exists with other values for {changed}, and networks cannot change: use a new key for the network "
+                    + $"in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' and deploy the stack again"
+            );
     }
 
     private static bool IsSame(ConfigSpec desired, ConfigSpec stored)

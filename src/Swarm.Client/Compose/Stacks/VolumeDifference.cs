@@ -19,8 +19,8 @@ internal static class VolumeDifference
     /// <exception cref="SwarmException">FailedPrecondition: a volume has another driver or other options.</exception>
     public static void RequireNone(Stack stack, DeployedStack deployed)
     {
-        ILookup<string, (Mount Mount, string Service)> existing = deployed.Services
-            .SelectMany(static s => GetVolumes(s.Spec).Select(m => (Mount: m, Service: ObjectNaming.GetName(s))))
+        ILookup<string, (Mount Mount, string Service)> existing = deployed
+            .Services.SelectMany(static s => GetVolumes(s.Spec).Select(m => (Mount: m, Service: ObjectNaming.GetName(s))))
             .ToLookup(static m => m.Mount.Source, StringComparer.Ordinal);
         foreach (Mount mount in stack.Services.SelectMany(GetVolumes))
         {
@@ -29,19 +29,21 @@ internal static class VolumeDifference
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"the volume {mount.Source} exists with another driver or other driver_opts, and volumes cannot change: use a new key for the "
-                    + $"volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl service rm {service}', remove the "
-                    + "volume on its nodes, and deploy the stack again");
+                        + $"volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl service rm {service}', remove the "
+                        + "volume on its nodes, and deploy the stack again"
+                );
             }
         }
     }
 
     // The options of external volumes are unknown. Only the volumes of stacks have the label.
-    private static IEnumerable<Mount> GetVolumes(ServiceSpec? spec) => (spec?.Task?.Container?.Mounts ?? []).Where(static m =>
-        m.Type == Mount.Types.Type.Volume && m.Source.Length > 0 && m.VolumeOptions?.Labels.ContainsKey(StackLabels.Namespace) == true);
+    private static IEnumerable<Mount> GetVolumes(ServiceSpec? spec) =>
+        (spec?.Task?.Container?.Mounts ?? []).Where(static m =>
+            m.Type == Mount.Types.Type.Volume && m.Source.Length > 0 && m.VolumeOptions?.Labels.ContainsKey(StackLabels.Namespace) == true
+        );
 
     private static bool IsSame(Mount.Types.VolumeOptions? first, Mount.Types.VolumeOptions? second) =>
-        GetDriver(first) == GetDriver(second)
-        && (first?.DriverConfig?.Options ?? []).Equals(second?.DriverConfig?.Options ?? []);
+        GetDriver(first) == GetDriver(second) && (first?.DriverConfig?.Options ?? []).Equals(second?.DriverConfig?.Options ?? []);
 
     private static string GetDriver(Mount.Types.VolumeOptions? options) =>
         options?.DriverConfig is { Name.Length: > 0 } driver ? driver.Name : DefaultDriver;

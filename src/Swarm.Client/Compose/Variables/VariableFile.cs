@@ -48,7 +48,11 @@ internal static class VariableFile
     /// <param name="expand">Replaces the variables in a value. It is called before the next value is read.</param>
     /// <returns>The variables. A name without a value is missing: it means the variable of the user.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The text has another format.</exception>
-    public static IEnumerable<KeyValuePair<string, string>> ReadVariables(string file, string text, Func<ComposePosition, string, string> expand)
+    public static IEnumerable<KeyValuePair<string, string>> ReadVariables(
+        string file,
+        string text,
+        Func<ComposePosition, string, string> expand
+    )
     {
         string[] lines = text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n');
         for (int i = 0; i < lines.Length; i++)
@@ -60,7 +64,8 @@ internal static class VariableFile
             }
 
             const string Export = "export";
-            bool isExport = line.Length > Export.Length && line.StartsWith(Export, StringComparison.Ordinal) && char.IsWhiteSpace(line[Export.Length]);
+            bool isExport =
+                line.Length > Export.Length && line.StartsWith(Export, StringComparison.Ordinal) && char.IsWhiteSpace(line[Export.Length]);
             line = isExport ? line[Export.Length..].TrimStart() : line;
             var at = new ComposePosition(file, i + 1, "");
 
@@ -86,9 +91,20 @@ internal static class VariableFile
                 }
 
                 string rest = end < 0 ? "" : value[(end + 1)..].TrimStart();
-                ComposeRules.Value.Require(end > 0, at, $"the value of {name} has no closing quote: add it, or write \\\\ for a backslash before it");
-                ComposeRules.Value.Require(rest.Length == 0 || rest[0] == '#', at, $"after the value of {name}, only a comment can follow: remove \"{rest}\"");
-                yield return new(name, value[0] == '\'' ? value[1..end].Replace("\\'", "'", StringComparison.Ordinal) : expand(at, Unescape(value[1..end])));
+                ComposeRules.Value.Require(
+                    end > 0,
+                    at,
+                    $"the value of {name} has no closing quote: add it, or write \\\\ for a backslash before it"
+                );
+                ComposeRules.Value.Require(
+                    rest.Length == 0 || rest[0] == '#',
+                    at,
+                    $"after the value of {name}, only a comment can follow: remove \"{rest}\""
+                );
+                yield return new(
+                    name,
+                    value[0] == '\'' ? value[1..end].Replace("\\'", "'", StringComparison.Ordinal) : expand(at, Unescape(value[1..end]))
+                );
                 continue;
             }
 

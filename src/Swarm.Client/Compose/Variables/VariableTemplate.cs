@@ -125,7 +125,10 @@ internal sealed class VariableTemplate(ComposePosition at, Func<string, string?>
     private static int GetNameLength(ReadOnlySpan<char> text)
     {
         int length = 0;
-        while (length < text.Length && (char.IsAsciiLetter(text[length]) || text[length] == '_' || (length > 0 && char.IsAsciiDigit(text[length]))))
+        while (
+            length < text.Length
+            && (char.IsAsciiLetter(text[length]) || text[length] == '_' || (length > 0 && char.IsAsciiDigit(text[length])))
+        )
         {
             length++;
         }

@@ -18,23 +18,26 @@ internal static class ComposeText
 
     /// <summary>Parses a truth value, with all words of YAML 1.1.</summary>
     /// <returns>The value.</returns>
-    public static bool ParseFlag(string text) => text.ToLowerInvariant() switch
-    {
-        "true" or "yes" or "on" or "y" => true,
-        "false" or "no" or "off" or "n" => false,
-        _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "use true or false"),
-    };
+    public static bool ParseFlag(string text) =>
+        text.ToLowerInvariant() switch
+        {
+            "true" or "yes" or "on" or "y" => true,
+            "false" or "no" or "off" or "n" => false,
+            _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "use true or false"),
+        };
 
     /// <summary>Parses a number that is not negative.</summary>
     public static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
-            ? number : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3");
+            ? number
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3");
 
     /// <summary>Parses a number that can be negative.</summary>
     /// <returns>The number.</returns>
     public static long ParseSigned(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
-            ? number : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3 or -1");
+            ? number
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3 or -1");
 
     /// <summary>Parses the permissions of a file.</summary>
     /// <param name="text">An octal number that starts with 0, or a decimal number as in JSON: <c>0440</c> and <c>288</c> are the same.</param>
@@ -75,12 +78,16 @@ internal static class ComposeText
         };
         if (digits.Length > 0 && !digits.AsSpan().ContainsAnyExcept(valid))
         {
-            return digits.Length > MaxDigits ? text
+            return digits.Length > MaxDigits
+                ? text
                 : (Convert.ToInt64(digits, radix) * (number[0] == '-' ? -1 : 1)).ToString(CultureInfo.InvariantCulture);
         }
 
-        return decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value) && number.Length <= MaxDigits
+        return
+            decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value)
+            && number.Length <= MaxDigits
             && Math.Abs(value) is 0 or (>= 0.0001M and < 1e15M)
-            ? value.ToString("0.###############", CultureInfo.InvariantCulture) : text;
+            ? value.ToString("0.###############", CultureInfo.InvariantCulture)
+            : text;
     }
 }

@@ -88,7 +88,10 @@ internal sealed class YamlReader
         }
 
         var start = (NodeEvent)next;
-        MergeMode merge = start.Tag == "!reset" ? MergeMode.Remove : start.Tag == "!override" ? MergeMode.Replace : MergeMode.Combine;
+        MergeMode merge =
+            start.Tag == "!reset" ? MergeMode.Remove
+            : start.Tag == "!override" ? MergeMode.Replace
+            : MergeMode.Combine;
         ComposeNode node = start switch
         {
             Scalar scalar => new ComposeScalar(at, scalar.Value, scalar.Style != ScalarStyle.Plain || scalar.Tag == TextTag, merge),
@@ -139,12 +142,13 @@ internal sealed class YamlReader
         return entries;
     }
 
-    private static IEnumerable<ComposeEntry> GetMerged(ComposeNode value) => value switch
-    {
-        ComposeMap map => map.Entries,
-        ComposeList list => list.Items.SelectMany(static i => i is ComposeMap map ? map.Entries : throw i.Expected("a mapping")),
-        _ => throw value.Expected("a mapping"),
-    };
+    private static IEnumerable<ComposeEntry> GetMerged(ComposeNode value) =>
+        value switch
+        {
+            ComposeMap map => map.Entries,
+            ComposeList list => list.Items.SelectMany(static i => i is ComposeMap map ? map.Entries : throw i.Expected("a mapping")),
+            _ => throw value.Expected("a mapping"),
+        };
 
     private ComposeNode FindAnchor(AnchorAlias alias, ComposePosition at, int depth)
     {

@@ -48,8 +48,16 @@ internal static class YamlWriter
                 emitter.Emit(new SequenceEnd());
                 break;
             case ComposeScalar scalar:
-                emitter.Emit(new Scalar(
-                    AnchorName.Empty, TagName.Empty, scalar.IsNull ? "null" : scalar.Text, GetStyle(scalar), isPlainImplicit: true, isQuotedImplicit: true));
+                emitter.Emit(
+                    new Scalar(
+                        AnchorName.Empty,
+                        TagName.Empty,
+                        scalar.IsNull ? "null" : scalar.Text,
+                        GetStyle(scalar),
+                        isPlainImplicit: true,
+                        isQuotedImplicit: true
+                    )
+                );
                 break;
         }
     }
@@ -58,10 +66,23 @@ internal static class YamlWriter
     private static ScalarStyle GetStyle(ComposeScalar scalar)
     {
         string text = scalar.Text;
-        bool isOther = text is "" or "~"
+        bool isOther =
+            text is "" or "~"
             || char.IsAsciiDigit(text.TrimStart('+', '-', '.').FirstOrDefault())
-            || text.ToLowerInvariant() is "null" or "true" or "false" or "yes" or "no" or "on" or "off" or "y" or "n"
-                or ".nan" or ".inf" or "+.inf" or "-.inf";
+            || text.ToLowerInvariant()
+                is "null"
+                    or "true"
+                    or "false"
+                    or "yes"
+                    or "no"
+                    or "on"
+                    or "off"
+                    or "y"
+                    or "n"
+                    or ".nan"
+                    or ".inf"
+                    or "+.inf"
+                    or "-.inf";
         return scalar.IsQuoted && (isOther || NeedsEscapes(text)) ? ScalarStyle.DoubleQuoted
             : text.Contains('\n', StringComparison.Ordinal) ? ScalarStyle.Literal
             : ScalarStyle.Plain;

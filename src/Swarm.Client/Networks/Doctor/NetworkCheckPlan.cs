@@ -33,15 +33,23 @@ internal static class NetworkCheckPlan
 
         return
         [
-            .. options.Networks.Distinct(StringComparer.Ordinal).Take(options.MaxNetworks).Select(name => state.Networks
-                .FirstOrDefault(n => (n.Spec?.Annotations?.Name == name || n.Id == name) && !n.IsNodeLocal()) ?? throw new SwarmException(
-                    SwarmErrorCode.NotFound, $"no overlay network has the name {name}. To list the networks, run 'swarmctl network ls'."))
+            .. options
+                .Networks.Distinct(StringComparer.Ordinal)
+                .Take(options.MaxNetworks)
+                .Select(name =>
+                    state.Networks.FirstOrDefault(n => (n.Spec?.Annotations?.Name == name || n.Id == name) && !n.IsNodeLocal())
+                    ?? throw new SwarmException(
+                        SwarmErrorCode.NotFound,
+                        $"no overlay network has the name {name}. To list the networks, run 'swarmctl network ls'."
+                    )
+                )
                 .Where(static n => !n.IsIngress()),
         ];
     }
 
     /// <summary>Gets whether the nodes have something to check: a task needs at least one network.</summary>
-    public static bool HasNetworks(NetworkSnapshot state, IReadOnlyList<Network> networks) => networks.Count > 0 || state.Ingress is not null;
+    public static bool HasNetworks(NetworkSnapshot state, IReadOnlyList<Network> networks) =>
+        networks.Count > 0 || state.Ingress is not null;
 
     /// <summary>Creates the checks for each node.</summary>
     /// <returns>The checks: the node itself, names and ports of services, then addresses.</returns>
@@ -53,30 +61,40 @@ internal static class NetworkCheckPlan
             foreach (Service service in GetServices(state, network))
             {
                 checks.Add(new NetworkCheck(NetworkCheckKind.Name, NameIn(service, network)));
-                checks.AddRange(GetEndPoints(service, network)
-                    .Select(static e => new NetworkCheck(NetworkCheckKind.Connection, e.ToString())));
+                checks.AddRange(
+                    GetEndPoints(service, network).Select(static e => new NetworkCheck(NetworkCheckKind.Connection, e.ToString()))
+                );
             }
         }
 
         // On nodes without a task of the service, a local port accepts no connections.
-        checks.AddRange(GetPorts(state)
-            .Where(static p => p.NodeId.Length > 0 && IsIngress(p.Port) && !IsLocal(p.Service, p.Port))
-            .Select(static p => new NetworkCheck(NetworkCheckKind.Port, p.Port.PublishedPort.ToString(CultureInfo.InvariantCulture)))
-            .Distinct());
-        checks.AddRange(state.GetAddresses(IdsOf(state, networks)).Keys.Take(MaxAddresses)
-            .Select(static a => new NetworkCheck(NetworkCheckKind.Address, a)));
+        checks.AddRange(
+            GetPorts(state)
+                .Where(static p => p.NodeId.Length > 0 && IsIngress(p.Port) && !IsLocal(p.Service, p.Port))
+                .Select(static p => new NetworkCheck(NetworkCheckKind.Port, p.Port.PublishedPort.ToString(CultureInfo.InvariantCulture)))
+                .Distinct()
+        );
+        checks.AddRange(
+            state
+                .GetAddresses(IdsOf(state, networks))
+                .Keys.Take(MaxAddresses)
+                .Select(static a => new NetworkCheck(NetworkCheckKind.Address, a))
+        );
         return checks;
     }
 
     /// <summary>Creates the service that runs the checks: one task on each node that can check its networks.</summary>
-    public static ServiceSpec CreateService(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
+    public static ServiceSpec CreateService(NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
     {
         var work = new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks.Select(static c => c.ToString()) } };
-        Specs.ServiceBuilder service = Specs.ServiceBuilder.Global(NetworkDoctor.ServiceName)
+        Specs.ServiceBuilder service = Specs
+            .ServiceBuilder.Global(NetworkDoctor.ServiceName)
             .Runtime(RuntimeNames.NetworkCheck, work)
-            .Change(spec => spec.Task.Networks.AddRange(networks.Where(static n => !n.IsIngress())
-                .Select(static n => new NetworkAttachmentConfig { Target = n.Id })))
+            .Change(spec =>
+                spec.Task.Networks.AddRange(
+                    networks.Where(static n => !n.IsIngress()).Select(static n => new NetworkAttachmentConfig { Target = n.Id })
+                )
+            )
             .NeverRestart();
         return (state.Ingress is null ? service : service.Publish(0, UnusedPort)).Build();
     }
@@ -114,7 +132,9 @@ internal static class NetworkCheckPlan
     public static IEnumerable<Service> GetServices(NetworkSnapshot state, Network network)
     {
         HashSet<string> ids =
-            [.. state.RunningTasks.Where(t => t.Networks.Any(a => a.Network?.Id == network.Id)).Select(static t => t.ServiceId)];
+        [
+            .. state.RunningTasks.Where(t => t.Networks.Any(a => a.Network?.Id == network.Id)).Select(static t => t.ServiceId),
+        ];
         return state.Services.Where(s => ids.Contains(s.Id)).OrderBy(NameOf, StringComparer.Ordinal);
     }
 
@@ -156,11 +176,14 @@ internal static class NetworkCheckPlan
 
         bool isEverywhere = IsIngress(port) && !IsLocal(service, port);
         Dictionary<string, Node> nodes = state.Nodes.ToDictionary(static n => n.Id);
-        return
-            from node in state.ReadyNodes
+        return from node in state.ReadyNodes
             where !IsIngress(port) || node.HasNetworkDriver(NetworkObjects.Overlay)
-            let own = tasks.Where(t => t.NodeId == node.Id
-                || (isEverywhere && nodes.TryGetValue(t.NodeId, out Node? other) && NetworkSnapshot.DoShareNetworks(node, other))).ToArray()
+            let own = tasks
+                .Where(t =>
+                    t.NodeId == node.Id
+                    || (isEverywhere && nodes.TryGetValue(t.NodeId, out Node? other) && NetworkSnapshot.DoShareNetworks(node, other))
+                )
+                .ToArray()
             where own.Length > 0
             let published = IsIngress(port) ? port.PublishedPort : FindHostPort(own[0], port)
             let address = NetworkObjects.ParseAddress(node.Status?.Addr ?? "")
@@ -171,11 +194,16 @@ internal static class NetworkCheckPlan
                 new IPEndPoint(address!, (int)published),
                 service,
                 port,
-                Math.Min(MaxConnections, own.Length));
+                Math.Min(MaxConnections, own.Length)
+            );
     }
 
     // If the service sets no port, the node selects it and reports it.
-    private static uint FindHostPort(ClusterTask task, PortConfig port) => port.PublishedPort > 0 ? port.PublishedPort
-        : (task.Status?.PortStatus?.Ports ?? []).FirstOrDefault(p => p.TargetPort == port.TargetPort && p.Protocol == port.Protocol)
-            ?.PublishedPort ?? 0;
+    private static uint FindHostPort(ClusterTask task, PortConfig port) =>
+        port.PublishedPort > 0
+            ? port.PublishedPort
+            : (task.Status?.PortStatus?.Ports ?? [])
+                .FirstOrDefault(p => p.TargetPort == port.TargetPort && p.Protocol == port.Protocol)
+                ?.PublishedPort
+                ?? 0;
 }

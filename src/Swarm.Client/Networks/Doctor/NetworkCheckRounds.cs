@@ -16,7 +16,10 @@ internal sealed record SkippedNetwork(Network Network, string Reason);
 /// <param name="Nodes">The results of the nodes.</param>
 /// <param name="Skipped">The networks that were not checked.</param>
 internal sealed record NetworkCheckOutcome(
-    IReadOnlyList<Network> Networks, IReadOnlyList<NodeCheckResults> Nodes, IReadOnlyList<SkippedNetwork> Skipped);
+    IReadOnlyList<Network> Networks,
+    IReadOnlyList<NodeCheckResults> Nodes,
+    IReadOnlyList<SkippedNetwork> Skipped
+);
 
 /// <summary>
 /// Repeats the checks if nodes cannot join a network. The task of a check joins all networks, so one network without a free address
@@ -32,7 +35,8 @@ internal static class NetworkCheckRounds
     public static async Task<NetworkCheckOutcome> RunAsync(
         NetworkSnapshot state,
         IReadOnlyList<Network> networks,
-        Func<NetworkSnapshot, IReadOnlyList<Network>, Task<IReadOnlyList<NodeCheckResults>>> check)
+        Func<NetworkSnapshot, IReadOnlyList<Network>, Task<IReadOnlyList<NodeCheckResults>>> check
+    )
     {
         var skipped = new List<SkippedNetwork>();
         while (NetworkCheckPlan.HasNetworks(state, networks))
@@ -53,7 +57,10 @@ internal static class NetworkCheckRounds
 
     // The status of a task contains the reason only as text.
     private static SkippedNetwork? FindObstacle(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NodeCheckResults> nodes)
+        NetworkSnapshot state,
+        IReadOnlyList<Network> networks,
+        IReadOnlyList<NodeCheckResults> nodes
+    )
     {
         Network[] joined = state.Ingress is { } ingress ? [.. networks, ingress] : [.. networks];
         foreach (string error in nodes.Where(static n => n.IsWaiting).Select(static n => n.Error))

@@ -23,7 +23,8 @@ internal static class NetworkDiagnosis
         IReadOnlyList<Network> networks,
         IReadOnlyList<NodeCheckResults> nodes,
         IReadOnlyList<PublishedPortResult> ports,
-        IReadOnlyList<SkippedNetwork>? skipped = null)
+        IReadOnlyList<SkippedNetwork>? skipped = null
+    )
     {
         IReadOnlyList<NetworkProblem> paths = PathDiagnosis.Find(state, networks, nodes);
         NetworkProblem[] problems =
@@ -31,8 +32,13 @@ internal static class NetworkDiagnosis
             .. (skipped ?? []).Select(Describe),
             .. FindWaitingTasks(state),
             .. FindWaitingNodes(nodes),
-            .. nodes.Where(static n => n.Error.Length > 0 && !n.IsWaiting).Select(static n => new NetworkProblem(
-                $"{n.Name} cannot check its networks: {n.Error}", AdministratorOf(n.Name), $"correct this on {n.Name}")),
+            .. nodes
+                .Where(static n => n.Error.Length > 0 && !n.IsWaiting)
+                .Select(static n => new NetworkProblem(
+                    $"{n.Name} cannot check its networks: {n.Error}",
+                    AdministratorOf(n.Name),
+                    $"correct this on {n.Name}"
+                )),
             .. FindFailures(nodes),
             .. paths,
             .. FindNames(state, networks, nodes),
@@ -75,14 +81,18 @@ internal static class NetworkDiagnosis
             $"{(service is null ? "a container of a user cannot start" : NetworkCheckPlan.NameOf(service) + " cannot start a task")}: "
                 + waiting.Key.Reason,
             Operator,
-            "free or add what is missing. The tasks then start without a further command");
+            "free or add what is missing. The tasks then start without a further command"
+        );
 
     private static IEnumerable<NetworkProblem> FindWaitingNodes(IReadOnlyList<NodeCheckResults> nodes) =>
         from node in nodes
         where node.IsWaiting
         group node.Name by node.Error into names
         select new NetworkProblem(
-            $"{NameText.List([.. names])} cannot check networks: {names.Key}", Operator, "free or add what is missing, and check again");
+            $"{NameText.List([.. names])} cannot check networks: {names.Key}",
+            Operator,
+            "free or add what is missing, and check again"
+        );
 
     private static IEnumerable<NetworkProblem> FindFailures(IReadOnlyList<NodeCheckResults> nodes) =>
         from node in nodes
@@ -91,10 +101,14 @@ internal static class NetworkDiagnosis
         select new NetworkProblem(
             $"{node.Name} reports: {result.Error.TrimEnd('.')}",
             AdministratorOf(node.Name),
-            $"do what {node.Name} reports. The node tries again by itself");
+            $"do what {node.Name} reports. The node tries again by itself"
+        );
 
     private static IEnumerable<NetworkProblem> FindNames(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NodeCheckResults> nodes)
+        NetworkSnapshot state,
+        IReadOnlyList<Network> networks,
+        IReadOnlyList<NodeCheckResults> nodes
+    )
     {
         Dictionary<string, HashSet<string>> expected = [];
         foreach (Network network in networks)
@@ -104,8 +118,12 @@ internal static class NetworkDiagnosis
             {
                 // Other services can use the same name as an alias. The name then has the addresses of all of them.
                 expected[NetworkCheckPlan.NameIn(service, network)] =
-                    [.. services.Where(s => s == service || HasAlias(s, network, NetworkCheckPlan.NameOf(service)))
-                        .SelectMany(s => state.GetAddressesOf(s, network.Id)).Select(static a => a.ToString())];
+                [
+                    .. services
+                        .Where(s => s == service || HasAlias(s, network, NetworkCheckPlan.NameOf(service)))
+                        .SelectMany(s => state.GetAddressesOf(s, network.Id))
+                        .Select(static a => a.ToString()),
+                ];
             }
         }
 
@@ -116,7 +134,10 @@ internal static class NetworkDiagnosis
             if (results.Length > 0 && Array.TrueForAll(results, static r => r.Error.Length > 0))
             {
                 yield return new NetworkProblem(
-                    $"tasks on {node.Name} cannot look up names: {results[0].Error}", AdministratorOf(node.Name), advice);
+                    $"tasks on {node.Name} cannot look up names: {results[0].Error}",
+                    AdministratorOf(node.Name),
+                    advice
+                );
                 continue;
             }
 
@@ -124,12 +145,18 @@ internal static class NetworkDiagnosis
             if (unknown.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"tasks on {node.Name} do not find these names: {NameText.List(unknown)}", AdministratorOf(node.Name), advice);
+                    $"tasks on {node.Name} do not find these names: {NameText.List(unknown)}",
+                    AdministratorOf(node.Name),
+                    advice
+                );
             }
 
-            string[] wrong = [.. results
-                .Where(r => r.Value.Length > 0 && !expected[r.Check.Target].IsSupersetOf(r.Value.Split(',')))
-                .Select(r => $"{r.Check.Target} at {r.Value} instead of {string.Join(',', expected[r.Check.Target].Order())}")];
+            string[] wrong =
+            [
+                .. results
+                    .Where(r => r.Value.Length > 0 && !expected[r.Check.Target].IsSupersetOf(r.Value.Split(',')))
+                    .Select(r => $"{r.Check.Target} at {r.Value} instead of {string.Join(',', expected[r.Check.Target].Order())}"),
+            ];
             if (wrong.Length > 0)
             {
                 yield return new NetworkProblem($"tasks on {node.Name} find {NameText.List(wrong)}", AdministratorOf(node.Name), advice);
@@ -141,7 +168,11 @@ internal static class NetworkDiagnosis
         service.Spec?.Task?.Networks.Any(n => n.Target == network.Id && n.Aliases.Contains(name, StringComparer.OrdinalIgnoreCase)) == true;
 
     private static IEnumerable<NetworkProblem> FindConnections(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NodeCheckResults> nodes, bool isPathBroken)
+        NetworkSnapshot state,
+        IReadOnlyList<Network> networks,
+        IReadOnlyList<NodeCheckResults> nodes,
+        bool isPathBroken
+    )
     {
         ILookup<string, string> failed = nodes
             .SelectMany(static n => n.Of(NetworkCheckKind.Connection), static (n, result) => (n.Name, Result: result))
@@ -164,14 +195,16 @@ internal static class NetworkDiagnosis
                         yield return new NetworkProblem(
                             $"{name} accepts no connections on port {endPoint.Port}",
                             OwnerOf(service),
-                            ListenAdvice(service, endPoint.Port));
+                            ListenAdvice(service, endPoint.Port)
+                        );
                     }
                     else if (from.Length > 0 && !isPathBroken)
                     {
                         yield return new NetworkProblem(
                             $"tasks on {NameText.List(from)} cannot connect to {name} on port {endPoint.Port}, but tasks on other nodes can",
                             AdministratorOf(NameText.List(from)),
-                            "restart the program of the node there. Running tasks continue");
+                            "restart the program of the node there. Running tasks continue"
+                        );
                     }
                 }
             }
@@ -189,7 +222,8 @@ internal static class NetworkDiagnosis
     // The first sentence says why the node cannot take part in networks.
     private static string GetMissingPart(Node node) =>
         node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem) == true
-            ? problem.Split(". ")[0].TrimEnd('.') : "networks are not enabled there";
+            ? problem.Split(". ")[0].TrimEnd('.')
+            : "networks are not enabled there";
 
     private static IEnumerable<string> FindTranslated(NetworkSnapshot state)
     {
@@ -197,15 +231,21 @@ internal static class NetworkDiagnosis
         IEnumerable<string> ofPorts =
             from service in state.Services
             from port in service.Endpoint?.Ports ?? []
-            group $"{port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()} of {NetworkCheckPlan.NameOf(service)}"
-                by ClientAddressReports.WhyTranslated(service, port, state.Nodes, tasks[service.Id]) into names
+            group $"{port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()} of {NetworkCheckPlan.NameOf(service)}" by ClientAddressReports.WhyTranslated(
+                service,
+                port,
+                state.Nodes,
+                tasks[service.Id]
+            ) into names
             where names.Key.Length > 0
             select $"the addresses of clients are translated for {NameText.List([.. names])}, because {names.Key}";
 
         // The clients are not known, but they are often in the same range as the nodes.
         IEnumerable<string> ofRanges =
             from range in state.RunningTasks.Where(ClientAddresses.IsInIngress).SelectMany(ClientAddresses.GetOtherRanges).Distinct()
-            let node = state.ReadyNodes.FirstOrDefault(n => IPAddress.TryParse(DataPath.GetAddress(n), out IPAddress? at) && range.Contains(at))
+            let node = state.ReadyNodes.FirstOrDefault(n =>
+                IPAddress.TryParse(DataPath.GetAddress(n), out IPAddress? at) && range.Contains(at)
+            )
             where node is not null
             select $"the addresses of clients in {range} are translated, because a network of the cluster has this range. {NameText.Of(node)} is in it, too";
         return ofPorts.Concat(ofRanges);
@@ -219,10 +259,16 @@ internal static class NetworkDiagnosis
             notes.Add("no running task uses a network, so the nodes had nothing to check");
         }
 
-        ILookup<bool, Node> blind = state.ReadyNodes.Where(static n => !NetworkSnapshot.CanCheck(n))
+        ILookup<bool, Node> blind = state
+            .ReadyNodes.Where(static n => !NetworkSnapshot.CanCheck(n))
             .ToLookup(static n => n.HasNetworkDriver(NetworkObjects.Overlay));
-        notes.AddRange(blind[false].GroupBy(static n => GetMissingPart(n), static n => NameText.Of(n)).Select(static names =>
-            $"{NameText.List([.. names])} cannot check networks: {names.Key}. Published ports do not work there"));
+        notes.AddRange(
+            blind[false]
+                .GroupBy(static n => GetMissingPart(n), static n => NameText.Of(n))
+                .Select(static names =>
+                    $"{NameText.List([.. names])} cannot check networks: {names.Key}. Published ports do not work there"
+                )
+        );
         if (blind[true].Any())
         {
             string[] engines = [.. blind[true].Select(NameText.Of)];
@@ -235,8 +281,13 @@ internal static class NetworkDiagnosis
             notes.Add($"these networks were not checked, because their tasks run on Docker Engines: {NameText.List(ofEngines)}");
         }
 
-        string[] others = [.. state.UsedNetworks.ExceptBy(networks.Select(static n => n.Id), static n => n.Id)
-            .Select(static n => n.Spec?.Annotations?.Name ?? n.Id).Except(ofEngines)];
+        string[] others =
+        [
+            .. state
+                .UsedNetworks.ExceptBy(networks.Select(static n => n.Id), static n => n.Id)
+                .Select(static n => n.Spec?.Annotations?.Name ?? n.Id)
+                .Except(ofEngines),
+        ];
         if (others.Length > 0)
         {
             notes.Add($"these networks were not checked: {NameText.List(others)}. Select them with --network");

@@ -35,13 +35,17 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         NetworkCheckOutcome outcome = await NetworkCheckRounds.RunAsync(
             state,
             NetworkCheckPlan.SelectNetworks(state, options),
-            (current, networks) => RunChecksAsync(current, networks, options.Timeout, cancellationToken));
+            (current, networks) => RunChecksAsync(current, networks, options.Timeout, cancellationToken)
+        );
 
         // Tasks that ended meanwhile did not respond. The new state does not contain them, so they are no problem.
         state = await ReadStateAsync(cancellationToken);
         state = outcome.Skipped.Aggregate(state, static (all, skipped) => all.Without(skipped.Network));
-        IReadOnlyList<PublishedPortResult> ports =
-            await PublishedPortProbe.TestAsync(NetworkCheckPlan.GetPorts(state), _time, cancellationToken);
+        IReadOnlyList<PublishedPortResult> ports = await PublishedPortProbe.TestAsync(
+            NetworkCheckPlan.GetPorts(state),
+            _time,
+            cancellationToken
+        );
         return NetworkDiagnosis.Create(state, outcome.Networks, outcome.Nodes, ports, outcome.Skipped);
     }
 
@@ -82,11 +86,16 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             await client.Networks.ListAsync(cancellationToken: cancellationToken),
             await client.Services.ListAsync(cancellationToken: cancellationToken),
             await client.Tasks.ListAsync(cancellationToken: cancellationToken),
-            DataPath.GetPort(clusters.Count > 0 ? clusters[0] : null));
+            DataPath.GetPort(clusters.Count > 0 ? clusters[0] : null)
+        );
     }
 
     private async Task<IReadOnlyList<NodeCheckResults>> RunChecksAsync(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, TimeSpan timeout, CancellationToken cancellationToken)
+        NetworkSnapshot state,
+        IReadOnlyList<Network> networks,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         Node[] nodes = [.. state.CheckingNodes];
         if (nodes.Length == 0)
@@ -95,17 +104,24 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         }
 
         string service = await CreateServiceAsync(
-            NetworkCheckPlan.CreateService(state, networks, NetworkCheckPlan.CreateChecks(state, networks)), cancellationToken);
+            NetworkCheckPlan.CreateService(state, networks, NetworkCheckPlan.CreateChecks(state, networks)),
+            cancellationToken
+        );
         try
         {
             Dictionary<string, ClusterTask> tasks = await WaitForTasksAsync(service, nodes, timeout, cancellationToken);
             ILookup<string, NetworkCheckResult> results = await ReadResultsAsync(service, cancellationToken);
-            return [.. nodes.Select(node => tasks.TryGetValue(node.Id, out ClusterTask? task)
-                ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
-                {
-                    IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Of(task).Length > 0,
-                }
-                : new NodeCheckResults(node, "the managers created no task for it", []))];
+            return
+            [
+                .. nodes.Select(node =>
+                    tasks.TryGetValue(node.Id, out ClusterTask? task)
+                        ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
+                        {
+                            IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Of(task).Length > 0,
+                        }
+                        : new NodeCheckResults(node, "the managers created no task for it", [])
+                ),
+            ];
         }
         finally
         {
@@ -124,23 +140,31 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"another check is in progress, because the service {ServiceName} exists. Wait for its end. "
-                + $"If that check was killed, run 'swarmctl service rm {ServiceName}'.",
-                e);
+                    + $"If that check was killed, run 'swarmctl service rm {ServiceName}'.",
+                e
+            );
         }
     }
 
     // Waits until the task of each node has ended, or cannot start because a network has no free address.
     // After the time limit, returns the tasks as they are.
     private async Task<Dictionary<string, ClusterTask>> WaitForTasksAsync(
-        string service, Node[] nodes, TimeSpan timeout, CancellationToken cancellationToken)
+        string service,
+        Node[] nodes,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         long start = _time.GetTimestamp();
         while (true)
         {
             Dictionary<string, ClusterTask> tasks = (await client.Tasks.ListAsync(new() { ServiceIds = { service } }, cancellationToken))
-                .GroupBy(static t => t.NodeId).ToDictionary(static t => t.Key, static t => t.First());
-            if (Array.TrueForAll(nodes, n => tasks.TryGetValue(n.Id, out ClusterTask? task) && NetworkCheckPlan.HasEnded(task))
-                || _time.GetElapsedTime(start) >= timeout)
+                .GroupBy(static t => t.NodeId)
+                .ToDictionary(static t => t.Key, static t => t.First());
+            if (
+                Array.TrueForAll(nodes, n => tasks.TryGetValue(n.Id, out ClusterTask? task) && NetworkCheckPlan.HasEnded(task))
+                || _time.GetElapsedTime(start) >= timeout
+            )
             {
                 return tasks;
             }
@@ -164,11 +188,12 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         return results.ToLookup(static r => r.Task, static r => r.Result);
     }
 
-    private static string GetError(ClusterTask task, TimeSpan timeout) => task.ObservedState() switch
-    {
-        TaskState.Complete => "",
-        var state when state.IsTerminal() => TaskReasons.Of(task) is { Length: > 0 } reason ? reason : "its task was stopped",
-        _ when TaskReasons.Of(task) is { Length: > 0 } reason => reason,
-        _ => $"its checks did not end within {timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s",
-    };
+    private static string GetError(ClusterTask task, TimeSpan timeout) =>
+        task.ObservedState() switch
+        {
+            TaskState.Complete => "",
+            var state when state.IsTerminal() => TaskReasons.Of(task) is { Length: > 0 } reason ? reason : "its task was stopped",
+            _ when TaskReasons.Of(task) is { Length: > 0 } reason => reason,
+            _ => $"its checks did not end within {timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s",
+        };
 }

@@ -23,15 +23,18 @@ internal sealed record NetworkSnapshot(
     IReadOnlyList<Network> Networks,
     IReadOnlyList<Service> Services,
     IReadOnlyList<ClusterTask> Tasks,
-    uint TunnelPort = DataPath.DefaultPort)
+    uint TunnelPort = DataPath.DefaultPort
+)
 {
     /// <summary>Gets the nodes that work, ordered by name.</summary>
     public IEnumerable<Node> ReadyNodes =>
         Nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Ready).OrderBy(NameText.Of, StringComparer.Ordinal);
 
     /// <summary>Gets the nodes that can check their networks.</summary>
-    public IEnumerable<Node> CheckingNodes => ReadyNodes.Where(static n =>
-        (n.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active && CanCheck(n));
+    public IEnumerable<Node> CheckingNodes =>
+        ReadyNodes.Where(static n =>
+            (n.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active && CanCheck(n)
+        );
 
     /// <summary>Gets the network for published ports. Null if no running task is in it.</summary>
     public Network? Ingress =>
@@ -53,15 +56,18 @@ internal sealed record NetworkSnapshot(
         CheckingNodes.All(DockerWorkers.HasGossip) ? [] : FindNetworks(DockerWorkers.IsDockerEngine);
 
     /// <summary>Gets whether a node can join networks, and has the executor that checks them.</summary>
-    public static bool CanCheck(Node node) => node.HasNetworkDriver(NetworkObjects.Overlay)
+    public static bool CanCheck(Node node) =>
+        node.HasNetworkDriver(NetworkObjects.Overlay)
         && node.Description.Engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.NetworkCheck });
 
     /// <summary>
     /// Gets whether two nodes share networks. Docker Engines in swarm mode share them only with each other and with nodes that take part in
     /// their gossip protocol.
     /// </summary>
-    public static bool DoShareNetworks(Node one, Node other) => DockerWorkers.IsDockerEngine(one) == DockerWorkers.IsDockerEngine(other)
-        || DockerWorkers.HasGossip(one) || DockerWorkers.HasGossip(other);
+    public static bool DoShareNetworks(Node one, Node other) =>
+        DockerWorkers.IsDockerEngine(one) == DockerWorkers.IsDockerEngine(other)
+        || DockerWorkers.HasGossip(one)
+        || DockerWorkers.HasGossip(other);
 
     /// <summary>Creates the same state without a network.</summary>
     public NetworkSnapshot Without(Network network) => this with { Networks = [.. Networks.Where(n => n.Id != network.Id)] };
@@ -106,19 +112,28 @@ internal sealed record NetworkSnapshot(
     public IReadOnlyList<IPAddress> GetAddressesOf(Service service, string network)
     {
         IPAddress[] own = Parse((service.Endpoint?.VirtualIps ?? []).Where(v => v.NetworkId == network).Select(static v => v.Addr));
-        return own.Length > 0 ? own : Parse(
-            Tasks.Where(t => t.ServiceId == service.Id).SelectMany(static t => t.Networks)
-                .Where(a => a.Network?.Id == network).SelectMany(static a => a.Addresses));
+        return own.Length > 0
+            ? own
+            : Parse(
+                Tasks
+                    .Where(t => t.ServiceId == service.Id)
+                    .SelectMany(static t => t.Networks)
+                    .Where(a => a.Network?.Id == network)
+                    .SelectMany(static a => a.Addresses)
+            );
     }
 
     private Network[] FindNetworks(Func<Node, bool> isIncluded)
     {
         HashSet<string> nodes = [.. ReadyNodes.Where(isIncluded).Select(static n => n.Id)];
-        HashSet<string> used = [.. RunningTasks.Where(t => nodes.Contains(t.NodeId))
-            .SelectMany(static t => t.Networks).Select(static a => a.Network?.Id ?? "")];
+        HashSet<string> used =
+        [
+            .. RunningTasks.Where(t => nodes.Contains(t.NodeId)).SelectMany(static t => t.Networks).Select(static a => a.Network?.Id ?? ""),
+        ];
         return
         [
-            .. Networks.Where(n => used.Contains(n.Id) && !n.IsIngress() && !n.IsNodeLocal())
+            .. Networks
+                .Where(n => used.Contains(n.Id) && !n.IsIngress() && !n.IsNodeLocal())
                 .OrderBy(static n => n.Spec?.Annotations?.Name, StringComparer.Ordinal),
         ];
     }

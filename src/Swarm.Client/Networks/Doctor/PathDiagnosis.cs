@@ -18,7 +18,10 @@ internal static class PathDiagnosis
     /// <param name="nodes">The results of the nodes.</param>
     /// <returns>The problems. Each pair of nodes has at most one problem.</returns>
     public static IReadOnlyList<NetworkProblem> Find(
-        NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NodeCheckResults> nodes)
+        NetworkSnapshot state,
+        IReadOnlyList<Network> networks,
+        IReadOnlyList<NodeCheckResults> nodes
+    )
     {
         IReadOnlyDictionary<string, AddressOwner> owners = state.GetAddresses(NetworkCheckPlan.IdsOf(state, networks));
 
@@ -32,7 +35,8 @@ internal static class PathDiagnosis
             where NetworkSnapshot.DoShareNetworks(node.Node, owner.Node)
             let isEncrypted = owner.IsEncrypted && node.Node.Id != owner.Node.Id
             where !isEncrypted || !(withoutEncryption.Contains(node.Node.Id) || withoutEncryption.Contains(owner.Node.Id))
-            select new Sent(node.Node, owner.Node, owner.Task, result, isEncrypted)).ToArray();
+            select new Sent(node.Node, owner.Node, owner.Task, result, isEncrypted)
+        ).ToArray();
         HashSet<(string From, string To)> lost = FindLost(all);
 
         // If only encrypted packets are lost between two nodes, the tasks are not the cause.
@@ -52,10 +56,11 @@ internal static class PathDiagnosis
     }
 
     // Finds the pairs of nodes between which no packet arrived.
-    private static HashSet<(string From, string To)> FindLost(IEnumerable<Sent> sent) => sent.GroupBy(static s => (s.From.Id, s.To.Id))
-        .Where(static pair => pair.All(static s => s.IsLost))
-        .Select(static pair => pair.Key)
-        .ToHashSet();
+    private static HashSet<(string From, string To)> FindLost(IEnumerable<Sent> sent) =>
+        sent.GroupBy(static s => (s.From.Id, s.To.Id))
+            .Where(static pair => pair.All(static s => s.IsLost))
+            .Select(static pair => pair.Key)
+            .ToHashSet();
 
     private static IEnumerable<NetworkProblem> FindBrokenNodes(Sent[] all, HashSet<(string From, string To)> lost) =>
         from node in all.Select(static s => s.From).DistinctBy(static n => n.Id)
@@ -64,14 +69,20 @@ internal static class PathDiagnosis
         select new NetworkProblem(
             $"the tasks on {name} do not even respond to other tasks on {name}",
             NetworkDiagnosis.AdministratorOf(name),
-            $"restart the program of the node on {name}. If this does not help, look for errors about networks in its log");
+            $"restart the program of the node on {name}. If this does not help, look for errors about networks in its log"
+        );
 
     private static IEnumerable<NetworkProblem> FindBrokenPaths(
-        Sent[] all, HashSet<(string From, string To)> lost, string suffix, string traffic)
+        Sent[] all,
+        HashSet<(string From, string To)> lost,
+        string suffix,
+        string traffic
+    )
     {
         foreach ((Node one, Node other) in Pairs(all))
         {
-            bool isThereLost = lost.Contains((one.Id, other.Id)), isBackLost = lost.Contains((other.Id, one.Id));
+            bool isThereLost = lost.Contains((one.Id, other.Id)),
+                isBackLost = lost.Contains((other.Id, one.Id));
             if (!isThereLost && !isBackLost)
             {
                 continue;
@@ -84,16 +95,18 @@ internal static class PathDiagnosis
                     ? $"tasks on {first} and {second} do not reach each other{suffix}"
                     : $"tasks on {first} do not reach tasks on {second}{suffix}",
                 $"the administrator of the firewalls between {first} and {second}",
-                $"allow {traffic} between {DataPath.GetAddress(one)} and {DataPath.GetAddress(other)}, in both directions");
+                $"allow {traffic} between {DataPath.GetAddress(one)} and {DataPath.GetAddress(other)}, in both directions"
+            );
         }
     }
 
     private static IEnumerable<NetworkProblem> FindBrokenTasks(Sent[] all, HashSet<(string From, string To)> lost)
     {
         // If a node reaches nothing on the node of the task, this says nothing about the task.
-        foreach (IGrouping<string, Sent> sent in all
-            .Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
-            .GroupBy(static s => s.Result.Check.Target))
+        foreach (
+            IGrouping<string, Sent> sent in all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
+                .GroupBy(static s => s.Result.Check.Target)
+        )
         {
             Sent[] missing = [.. sent.Where(static s => s.IsLost)];
             if (missing.Length == 0)
@@ -105,10 +118,13 @@ internal static class PathDiagnosis
             string task = receiver.Spec?.Attachment is null ? $"task {TaskNaming.Name(receiver)}" : AttachedContainer.Describe(receiver);
             string node = NameText.Of(missing[0].To);
             string[] from = [.. missing.Select(static s => NameText.Of(s.From)).Distinct().Order(StringComparer.Ordinal)];
-            yield return missing.Length == sent.Count() ? DescribeBroken(receiver, task, node) : new NetworkProblem(
-                $"tasks on {NameText.List(from)} do not reach the {task} on {node}, but reach other tasks there",
-                NetworkDiagnosis.AdministratorOf(NameText.List(from)),
-                "restart the program of the node there. Running tasks continue");
+            yield return missing.Length == sent.Count()
+                ? DescribeBroken(receiver, task, node)
+                : new NetworkProblem(
+                    $"tasks on {NameText.List(from)} do not reach the {task} on {node}, but reach other tasks there",
+                    NetworkDiagnosis.AdministratorOf(NameText.List(from)),
+                    "restart the program of the node there. Running tasks continue"
+                );
         }
     }
 
@@ -118,8 +134,7 @@ internal static class PathDiagnosis
         string description = $"the {task} on {node} has lost its connection to its networks";
         return receiver.Spec?.Attachment is not null
             ? new NetworkProblem(description, NetworkDiagnosis.AdministratorOf(node), $"run 'docker restart' for this container on {node}")
-            : new NetworkProblem(
-                description, "an operator of the cluster", "replace the task: run 'swarmctl network doctor --repair'")
+            : new NetworkProblem(description, "an operator of the cluster", "replace the task: run 'swarmctl network doctor --repair'")
             {
                 TaskToReplace = receiver.Id,
             };
@@ -135,18 +150,19 @@ internal static class PathDiagnosis
         select new NetworkProblem(
             $"packets of more than {size} bytes are lost between tasks on {one} and {other}, so large responses never arrive",
             $"the administrator of the links between {one} and {other}",
-            "allow larger packets on these links" + (size < MinTaskMtu ? "" :
-                $", or create the networks again with --opt {NetworkObjects.MtuOption}={size + TunnelHeaders}"));
+            "allow larger packets on these links"
+                + (size < MinTaskMtu ? "" : $", or create the networks again with --opt {NetworkObjects.MtuOption}={size + TunnelHeaders}")
+        );
 
     // Each pair of different nodes once, ordered by name.
-    private static IEnumerable<(Node One, Node Other)> Pairs(Sent[] all) => all
-        .Where(static s => s.From.Id != s.To.Id)
-        .Select(static s => string.CompareOrdinal(NameText.Of(s.From), NameText.Of(s.To)) <= 0
-            ? (One: s.From, Other: s.To)
-            : (One: s.To, Other: s.From))
-        .DistinctBy(static p => (p.One.Id, p.Other.Id))
-        .OrderBy(static p => NameText.Of(p.One), StringComparer.Ordinal)
-        .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
+    private static IEnumerable<(Node One, Node Other)> Pairs(Sent[] all) =>
+        all.Where(static s => s.From.Id != s.To.Id)
+            .Select(static s =>
+                string.CompareOrdinal(NameText.Of(s.From), NameText.Of(s.To)) <= 0 ? (One: s.From, Other: s.To) : (One: s.To, Other: s.From)
+            )
+            .DistinctBy(static p => (p.One.Id, p.Other.Id))
+            .OrderBy(static p => NameText.Of(p.One), StringComparer.Ordinal)
+            .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
 
     /// <summary>The packets from one node to one address.</summary>
     private sealed record Sent(Node From, Node To, ClusterTask? Task, NetworkCheckResult Result, bool IsEncrypted)

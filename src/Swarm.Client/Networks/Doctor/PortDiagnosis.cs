@@ -15,10 +15,14 @@ internal static class PortDiagnosis
     /// <param name="all">All nodes of the cluster.</param>
     /// <returns>The problems. Each port of a service has at most one problem for each reason.</returns>
     public static IEnumerable<NetworkProblem> Find(
-        IReadOnlyList<NodeCheckResults> nodes, IReadOnlyList<PublishedPortResult> ports, IReadOnlyList<Node> all)
+        IReadOnlyList<NodeCheckResults> nodes,
+        IReadOnlyList<PublishedPortResult> ports,
+        IReadOnlyList<Node> all
+    )
     {
-        foreach (IGrouping<(string, PortConfig), PublishedPortResult> port in
-            ports.GroupBy(static p => (p.Target.Service.Id, p.Target.Port)))
+        foreach (
+            IGrouping<(string, PortConfig), PublishedPortResult> port in ports.GroupBy(static p => (p.Target.Service.Id, p.Target.Port))
+        )
         {
             PublishedPortResult[] closed = [.. port.Where(static p => p.Error.Length > 0)];
             if (closed.Length == 0)
@@ -33,7 +37,8 @@ internal static class PortDiagnosis
                 yield return new NetworkProblem(
                     $"{what} is not published, because no node has the address {address}",
                     NetworkDiagnosis.OwnerOf(target.Service),
-                    "publish the port at an address of a node, or without an address");
+                    "publish the port at an address of a node, or without an address"
+                );
                 continue;
             }
 
@@ -43,7 +48,8 @@ internal static class PortDiagnosis
                 yield return new NetworkProblem(
                     $"{what} responds on {NameText.List(open)}, but not to this machine",
                     $"the administrator of the firewalls between this machine and {NameText.List(open)}",
-                    $"allow TCP port {Number(target)}");
+                    $"allow TCP port {Number(target)}"
+                );
             }
 
             string[] silent = [.. closed.Select(static p => p.Target.Place).Except(open)];
@@ -52,14 +58,16 @@ internal static class PortDiagnosis
                 yield return new NetworkProblem(
                     $"{what} accepts no connections on any node: {closed[0].Error}",
                     NetworkDiagnosis.OwnerOf(target.Service),
-                    NetworkDiagnosis.ListenAdvice(target.Service, (int)target.Port.TargetPort));
+                    NetworkDiagnosis.ListenAdvice(target.Service, (int)target.Port.TargetPort)
+                );
             }
             else if (silent.Length > 0)
             {
                 yield return new NetworkProblem(
                     $"{what} does not respond on {NameText.List(silent)}: {closed[^1].Error}",
                     NetworkDiagnosis.AdministratorOf(NameText.List(silent)),
-                    $"check that no other program there uses the port: 'ss -ltnp sport = {Number(target)}'. Also check its firewall");
+                    $"check that no other program there uses the port: 'ss -ltnp sport = {Number(target)}'. Also check its firewall"
+                );
             }
         }
     }
@@ -68,6 +76,8 @@ internal static class PortDiagnosis
 
     // A node that did not check its own port can still be open. Then only the connection from this machine counts.
     private static bool IsOpenInside(IReadOnlyList<NodeCheckResults> nodes, PublishedPortTarget target) =>
-        nodes.Where(n => n.Node.Id == target.NodeId).SelectMany(static n => n.Of(NetworkCheckKind.Port))
+        nodes
+            .Where(n => n.Node.Id == target.NodeId)
+            .SelectMany(static n => n.Of(NetworkCheckKind.Port))
             .Any(r => r.Check.Target == Number(target) && r.Error.Length == 0);
 }

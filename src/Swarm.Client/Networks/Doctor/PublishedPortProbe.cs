@@ -15,14 +15,21 @@ internal static class PublishedPortProbe
     /// <summary>Connects to each port.</summary>
     /// <returns>The results, in the same order.</returns>
     public static async Task<IReadOnlyList<PublishedPortResult>> TestAsync(
-        IReadOnlyList<PublishedPortTarget> targets, TimeProvider time, CancellationToken cancellationToken)
+        IReadOnlyList<PublishedPortTarget> targets,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    )
     {
         var results = new List<PublishedPortResult>(targets.Count);
         foreach (PublishedPortTarget[] some in targets.Chunk(MaxConcurrent))
         {
             // All connections start now. Then the results are collected.
-            Task<string>[][] started = [.. some.Select(target => Enumerable.Range(0, target.Connections)
-                .Select(_ => ConnectAsync(target.EndPoint, time, cancellationToken)).ToArray())];
+            Task<string>[][] started =
+            [
+                .. some.Select(target =>
+                    Enumerable.Range(0, target.Connections).Select(_ => ConnectAsync(target.EndPoint, time, cancellationToken)).ToArray()
+                ),
+            ];
             foreach ((PublishedPortTarget target, Task<string>[] connections) in some.Zip(started))
             {
                 var errors = new List<string>();
@@ -44,7 +51,8 @@ internal static class PublishedPortProbe
     internal static string Summarize(IReadOnlyCollection<string> errors)
     {
         string[] failed = [.. errors.Where(static e => e.Length > 0)];
-        return failed.Length == 0 ? "" : failed.Length == errors.Count ? failed[0]
+        return failed.Length == 0 ? ""
+            : failed.Length == errors.Count ? failed[0]
             : $"{failed.Length} of {errors.Count} connections failed ({failed[0]})";
     }
 
@@ -77,7 +85,13 @@ internal static class PublishedPortProbe
 /// <param name="Port">The port.</param>
 /// <param name="Connections">The number of connections to test. The balancer distributes them over the tasks.</param>
 internal sealed record PublishedPortTarget(
-    string NodeId, string Place, IPEndPoint EndPoint, Service Service, PortConfig Port, int Connections);
+    string NodeId,
+    string Place,
+    IPEndPoint EndPoint,
+    Service Service,
+    PortConfig Port,
+    int Connections
+);
 
 /// <summary>The result of connections to a published port.</summary>
 /// <param name="Target">The port.</param>

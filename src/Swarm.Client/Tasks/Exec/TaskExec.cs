@@ -113,7 +113,8 @@ public sealed class TaskExec : IAsyncDisposable
         try
         {
             await exec.SendAsync(new ExecRequest { Start = start }, cancellationToken);
-            return await ApiCalls.MoveNextAsync(exec._call.ResponseStream, cancellationToken)
+            return
+                await ApiCalls.MoveNextAsync(exec._call.ResponseStream, cancellationToken)
                 && exec._call.ResponseStream.Current.ResponseCase == ExecResponse.ResponseOneofCase.Started
                 ? exec
                 : throw new SwarmException(SwarmErrorCode.Internal, "the manager ended the call before the program was started");

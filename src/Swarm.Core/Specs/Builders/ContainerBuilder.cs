@@ -82,7 +82,15 @@ public sealed class ContainerBuilder
     /// <param name="readOnly">True if the container cannot write. Default: false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Bind(string source, string target, bool readOnly = false) =>
-        Mount(new Mount { Type = MountType.Bind, Source = source, Target = target, Readonly = readOnly });
+        Mount(
+            new Mount
+            {
+                Type = MountType.Bind,
+                Source = source,
+                Target = target,
+                Readonly = readOnly,
+            }
+        );
 
     /// <summary>Mounts a volume of the node. The node creates it if it does not exist. Replaces a mount at the same path.</summary>
     /// <param name="name">The name of the volume.</param>
@@ -90,7 +98,15 @@ public sealed class ContainerBuilder
     /// <param name="readOnly">True if the container cannot write. Default: false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Volume(string name, string target, bool readOnly = false) =>
-        Mount(new Mount { Type = MountType.Volume, Source = name, Target = target, Readonly = readOnly });
+        Mount(
+            new Mount
+            {
+                Type = MountType.Volume,
+                Source = name,
+                Target = target,
+                Readonly = readOnly,
+            }
+        );
 
     /// <summary>Mounts a cluster volume, which is available on several nodes. Replaces a mount at the same path.</summary>
     /// <param name="name">The name of the volume, or <c>group:NAME</c> for any volume of a group.</param>
@@ -98,7 +114,15 @@ public sealed class ContainerBuilder
     /// <param name="readOnly">True if the container cannot write. Default: false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder ClusterVolume(string name, string target, bool readOnly = false) =>
-        Mount(new Mount { Type = MountType.Cluster, Source = name, Target = target, Readonly = readOnly });
+        Mount(
+            new Mount
+            {
+                Type = MountType.Cluster,
+                Source = name,
+                Target = target,
+                Readonly = readOnly,
+            }
+        );
 
     /// <summary>Adds a mount with all options. Replaces an existing mount at the same path in the container.</summary>
     /// <param name="text">The mount in the format of Docker, for example <c>type=tmpfs,target=/tmp,tmpfs-size=64m</c>.</param>
@@ -147,21 +171,23 @@ public sealed class ContainerBuilder
     /// <summary>Sets the DNS servers of the containers.</summary>
     /// <param name="servers">The IP addresses. They replace the existing servers.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Dns(params string[] servers) => Change(spec =>
-    {
-        ContainerSpec.Types.DNSConfig dns = spec.DnsConfig ??= new ContainerSpec.Types.DNSConfig();
-        dns.Nameservers.Clear();
-        dns.Nameservers.AddRange(servers);
-    });
+    public ContainerBuilder Dns(params string[] servers) =>
+        Change(spec =>
+        {
+            ContainerSpec.Types.DNSConfig dns = spec.DnsConfig ??= new ContainerSpec.Types.DNSConfig();
+            dns.Nameservers.Clear();
+            dns.Nameservers.AddRange(servers);
+        });
 
     /// <summary>Sets additional groups of the user.</summary>
     /// <param name="groups">The names or numbers. They replace the existing groups.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Groups(params string[] groups) => Change(spec =>
-    {
-        spec.Groups.Clear();
-        spec.Groups.AddRange(groups);
-    });
+    public ContainerBuilder Groups(params string[] groups) =>
+        Change(spec =>
+        {
+            spec.Groups.Clear();
+            spec.Groups.AddRange(groups);
+        });
 
     /// <summary>Gives the containers a terminal.</summary>
     /// <returns>This builder.</returns>
@@ -193,7 +219,14 @@ public sealed class ContainerBuilder
     public ContainerBuilder Ulimit(string name, long soft, long? hard = null)
     {
         Remove(_spec.Ulimits, limit => limit.Name == name);
-        _spec.Ulimits.Add(new ContainerSpec.Types.Ulimit { Name = name, Soft = soft, Hard = hard ?? soft });
+        _spec.Ulimits.Add(
+            new ContainerSpec.Types.Ulimit
+            {
+                Name = name,
+                Soft = soft,
+                Hard = hard ?? soft,
+            }
+        );
         return this;
     }
 
@@ -236,7 +269,8 @@ public sealed class ContainerBuilder
         TimeSpan? timeout = null,
         int? retries = null,
         TimeSpan? startPeriod = null,
-        TimeSpan? startInterval = null)
+        TimeSpan? startInterval = null
+    )
     {
         HealthConfig health = _spec.Healthcheck ??= new HealthConfig();
         if (command is not null || health.Test is [NoTest, ..])

@@ -68,13 +68,15 @@ public sealed class NetworkBuilder
     {
         ArgumentNullException.ThrowIfNull(subnet);
         bool isIpv6 = IPNetwork.TryParse(subnet, out IPNetwork parsed) && parsed.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;
-        (_spec.Ipam ??= new IPAMOptions()).Configs.Add(new IPAMConfig
-        {
-            Family = isIpv6 ? IPAMConfig.Types.AddressFamily.Ipv6 : IPAMConfig.Types.AddressFamily.Ipv4,
-            Subnet = subnet,
-            Gateway = gateway ?? "",
-            Range = range ?? "",
-        });
+        (_spec.Ipam ??= new IPAMOptions()).Configs.Add(
+            new IPAMConfig
+            {
+                Family = isIpv6 ? IPAMConfig.Types.AddressFamily.Ipv6 : IPAMConfig.Types.AddressFamily.Ipv4,
+                Subnet = subnet,
+                Gateway = gateway ?? "",
+                Range = range ?? "",
+            }
+        );
         _spec.Ipv6Enabled |= isIpv6;
         return this;
     }

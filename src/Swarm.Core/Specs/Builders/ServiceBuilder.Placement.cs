@@ -128,9 +128,10 @@ public sealed partial class ServiceBuilder
     {
         ArgumentNullException.ThrowIfNull(text);
         bool isNamed = text.Length > 0 && char.IsAsciiLetter(text[0]) && !text.Contains('=', StringComparison.Ordinal);
-        IEnumerable<PortPublication> ports = isNamed || text.Contains(';', StringComparison.Ordinal)
-            ? PortText.ParseAll(text).Select(static p => new PortPublication(p, new PublishOptions()))
-            : PublishText.Parse(text);
+        IEnumerable<PortPublication> ports =
+            isNamed || text.Contains(';', StringComparison.Ordinal)
+                ? PortText.ParseAll(text).Select(static p => new PortPublication(p, new PublishOptions()))
+                : PublishText.Parse(text);
         foreach (PortPublication port in ports)
         {
             port.AddTo(_spec);
@@ -148,7 +149,12 @@ public sealed partial class ServiceBuilder
         ArgumentOutOfRangeException.ThrowIfGreaterThan(published, ushort.MaxValue);
         ArgumentOutOfRangeException.ThrowIfLessThan(target, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(target, ushort.MaxValue);
-        var port = new PortConfig { PublishedPort = (uint)published, TargetPort = (uint)target, PublishMode = mode };
+        var port = new PortConfig
+        {
+            PublishedPort = (uint)published,
+            TargetPort = (uint)target,
+            PublishMode = mode,
+        };
         new PortPublication(port, options).AddTo(_spec);
         return this;
     }

@@ -136,7 +136,11 @@ public sealed partial class ServiceBuilder
     /// <exception cref="InvalidOperationException">The service is not a job.</exception>
     /// <exception cref="SwarmException">A value is invalid. The message contains the valid values.</exception>
     public ServiceBuilder Schedule(
-        string expression, string? timeZone = null, JobOverlap overlap = JobOverlap.Skip, TimeSpan? deadline = null)
+        string expression,
+        string? timeZone = null,
+        JobOverlap overlap = JobOverlap.Skip,
+        TimeSpan? deadline = null
+    )
     {
         RequireJob();
         JobSchedule.Write(_spec.Annotations ??= new Annotations(), expression, timeZone, overlap, deadline);

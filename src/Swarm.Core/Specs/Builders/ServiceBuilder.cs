@@ -94,14 +94,18 @@ public sealed partial class ServiceBuilder
     /// <param name="replicas">The number of tasks. All tasks of a job can run at the same time. The global modes ignore this number.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The mode has another name.</exception>
-    public ServiceBuilder Mode(string? mode, ulong replicas = 1) => Change(mode switch
-    {
-        null or "" or "replicated" => spec => spec.Replicated = new ReplicatedService { Replicas = replicas },
-        "global" => static spec => spec.Global = new GlobalService(),
-        "replicated-job" => spec => spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas },
-        "global-job" => static spec => spec.GlobalJob = new GlobalJob(),
-        _ => throw new ArgumentException($"'{mode}' is not a mode of services.", nameof(mode)),
-    });
+    public ServiceBuilder Mode(string? mode, ulong replicas = 1) =>
+        Change(
+            mode switch
+            {
+                null or "" or "replicated" => spec => spec.Replicated = new ReplicatedService { Replicas = replicas },
+                "global" => static spec => spec.Global = new GlobalService(),
+                "replicated-job" => spec =>
+                    spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas },
+                "global-job" => static spec => spec.GlobalJob = new GlobalJob(),
+                _ => throw new ArgumentException($"'{mode}' is not a mode of services.", nameof(mode)),
+            }
+        );
 
     /// <summary>Sets the number of tasks of a replicated service. The service no longer scales by itself.</summary>
     /// <param name="replicas">The number. Must not be negative.</param>
@@ -176,8 +180,7 @@ public sealed partial class ServiceBuilder
     /// <param name="command">The path of the program on the nodes. A name without a slash is searched in the PATH of the node.</param>
     /// <param name="arguments">The arguments of the program. No shell is used.</param>
     /// <returns>This builder. The other overload sets more options.</returns>
-    public ServiceBuilder Process(string command, params string[] arguments) =>
-        Process(process => process.Command(command, arguments));
+    public ServiceBuilder Process(string command, params string[] arguments) => Process(process => process.Command(command, arguments));
 
     /// <summary>Runs processes of the operating system, and sets their options. The process keeps its other options.</summary>
     /// <param name="configure">Sets the options.</param>

@@ -29,12 +29,14 @@ public sealed class VolumeBuilder
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(driver);
-        return new VolumeBuilder(new VolumeSpec
-        {
-            Annotations = new Annotations { Name = name },
-            Driver = new Driver { Name = driver },
-            AccessMode = new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() },
-        });
+        return new VolumeBuilder(
+            new VolumeSpec
+            {
+                Annotations = new Annotations { Name = name },
+                Driver = new Driver { Name = driver },
+                AccessMode = new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() },
+            }
+        );
     }
 
     /// <summary>Builds and validates the spec.</summary>
@@ -71,11 +73,12 @@ public sealed class VolumeBuilder
     /// <param name="scope">The nodes.</param>
     /// <param name="sharing">The tasks.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Access(Scope scope, Sharing sharing) => Change(spec =>
-    {
-        spec.AccessMode ??= new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() };
-        (spec.AccessMode.Scope, spec.AccessMode.Sharing) = (scope, sharing);
-    });
+    public VolumeBuilder Access(Scope scope, Sharing sharing) =>
+        Change(spec =>
+        {
+            spec.AccessMode ??= new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() };
+            (spec.AccessMode.Scope, spec.AccessMode.Sharing) = (scope, sharing);
+        });
 
     /// <summary>Sets the size of the volume.</summary>
     /// <param name="min">The minimum, for example <c>10g</c>.</param>
@@ -103,6 +106,5 @@ public sealed class VolumeBuilder
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Label(string name, string value) =>
-        Change(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
+    public VolumeBuilder Label(string name, string value) => Change(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
 }

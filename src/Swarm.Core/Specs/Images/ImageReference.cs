@@ -39,7 +39,8 @@ internal sealed partial record ImageReference(string Registry, string Repository
     /// <summary>The version to pull: the digest, or the tag if there is no digest.</summary>
     public string PullTag => Digest ?? TagOrDefault;
 
-    private string FamiliarName => Registry != DefaultRegistry ? $"{Registry}/{Repository}"
+    private string FamiliarName =>
+        Registry != DefaultRegistry ? $"{Registry}/{Repository}"
         : Repository.Split('/') is ["library", string name] ? name
         : Repository;
 
@@ -56,8 +57,11 @@ internal sealed partial record ImageReference(string Registry, string Repository
 
     /// <summary>Checks the grammar. A digest can have any algorithm. An image id of 64 hexadecimal digits is not valid.</summary>
     public static bool IsValid(string text) =>
-        text.Length <= MaxText && Split(text, out string name) is var image && name.Length <= MaxName
-        && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest)) && image.FindNameProblem(text) is null;
+        text.Length <= MaxText
+        && Split(text, out string name) is var image
+        && name.Length <= MaxName
+        && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest))
+        && image.FindNameProblem(text) is null;
 
     /// <summary>Says why an engine cannot use a reference. Null if it can.</summary>
     public static string? FindProblem(string text)
@@ -126,7 +130,8 @@ internal sealed partial record ImageReference(string Registry, string Repository
     private static partial Regex KnownDigestPattern();
 
     [GeneratedRegex(
-        @"^(?:\[[a-fA-F0-9:]+\]|[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?)*)(?::[0-9]+)?\z")]
+        @"^(?:\[[a-fA-F0-9:]+\]|[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?)*)(?::[0-9]+)?\z"
+    )]
     private static partial Regex RegistryPattern();
 
     [GeneratedRegex(@"^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*)*\z")]

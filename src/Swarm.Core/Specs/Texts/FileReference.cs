@@ -56,7 +56,14 @@ public sealed record FileReference
     /// <returns>A new message.</returns>
     public ConfigReference ToConfig() => new() { ConfigName = Name, File = ToTarget() };
 
-    private FileTarget ToTarget() => new() { Name = FileName, Uid = Uid, Gid = Gid, Mode = Mode };
+    private FileTarget ToTarget() =>
+        new()
+        {
+            Name = FileName,
+            Uid = Uid,
+            Gid = Gid,
+            Mode = Mode,
+        };
 
     private static FileReference ReadShort(string text)
     {

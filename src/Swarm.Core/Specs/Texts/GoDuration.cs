@@ -11,8 +11,14 @@ public static class GoDuration
 {
     private static readonly (string Name, decimal Ticks)[] _units =
     [
-        ("ns", 0.01m), ("us", 10m), ("µs", 10m), ("μs", 10m), ("ms", TimeSpan.TicksPerMillisecond),
-        ("s", TimeSpan.TicksPerSecond), ("m", TimeSpan.TicksPerMinute), ("h", TimeSpan.TicksPerHour),
+        ("ns", 0.01m),
+        ("us", 10m),
+        ("µs", 10m),
+        ("μs", 10m),
+        ("ms", TimeSpan.TicksPerMillisecond),
+        ("s", TimeSpan.TicksPerSecond),
+        ("m", TimeSpan.TicksPerMinute),
+        ("h", TimeSpan.TicksPerHour),
     ];
 
     /// <summary>Parses a duration.</summary>
@@ -109,9 +115,11 @@ public static class GoDuration
     {
         ticks = 0;
         int end = rest.IndexOfAnyExcept("0123456789.");
-        if (end <= 0
+        if (
+            end <= 0
             || !decimal.TryParse(rest[..end], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number)
-            || number > long.MaxValue / (decimal)TimeSpan.TicksPerHour)
+            || number > long.MaxValue / (decimal)TimeSpan.TicksPerHour
+        )
         {
             return false;
         }

@@ -26,7 +26,13 @@ public static class MountText
         string[] parts = text.Split(':');
         bool ok = parts.Length is 2 or 3 && parts[0].Length > 0 && parts[1].Length > 0 && (parts.Length == 2 || parts[2] is "ro" or "rw");
         TextRules.MountForm.Require(ok);
-        return new Mount { Type = type, Source = parts[0], Target = parts[1], Readonly = parts.Length == 3 && parts[2] == "ro" };
+        return new Mount
+        {
+            Type = type,
+            Source = parts[0],
+            Target = parts[1],
+            Readonly = parts.Length == 3 && parts[2] == "ro",
+        };
     }
 
     /// <summary>Parses a mount in memory: TARGET[:OPTION[,OPTION…]].</summary>
@@ -39,7 +45,12 @@ public static class MountText
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string target = colon < 0 ? text : text[..colon];
         TextRules.TmpfsForm.Require(target.Length > 0);
-        var mount = new Mount { Type = MountType.Tmpfs, Target = target, TmpfsOptions = new Mount.Types.TmpfsOptions() };
+        var mount = new Mount
+        {
+            Type = MountType.Tmpfs,
+            Target = target,
+            TmpfsOptions = new Mount.Types.TmpfsOptions(),
+        };
         string options = colon < 0 ? "" : text[(colon + 1)..];
         foreach (string option in options.Split([';', ','], StringSplitOptions.RemoveEmptyEntries))
         {

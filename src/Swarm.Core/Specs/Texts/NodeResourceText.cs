@@ -28,10 +28,13 @@ internal static class NodeResourceText
         ArgumentNullException.ThrowIfNull(texts);
         GenericResource[] resources =
         [
-            .. texts.SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+            .. texts
+                .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
                 .Select(ParseOne),
         ];
-        foreach (var kind in resources.GroupBy(static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind, StringComparer.Ordinal))
+        foreach (
+            var kind in resources.GroupBy(static r => r.NamedResourceSpec?.Kind ?? r.DiscreteResourceSpec.Kind, StringComparer.Ordinal)
+        )
         {
             int names = kind.Select(static r => r.NamedResourceSpec?.Value).OfType<string>().Distinct(StringComparer.Ordinal).Count();
             TextRules.NodeResourceMixed.Require(names == kind.Count() || (names == 0 && kind.Count() == 1), kind.Key);
@@ -48,7 +51,10 @@ internal static class NodeResourceText
         TextRules.NodeResource.Require(kind.Length > 0 && value.Length > 0, text);
         if (!long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long count))
         {
-            return new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = value } };
+            return new GenericResource
+            {
+                NamedResourceSpec = new NamedGenericResource { Kind = kind, Value = value },
+            };
         }
 
         TextRules.NodeResource.Require(count >= 0, text);

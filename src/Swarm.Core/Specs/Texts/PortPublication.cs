@@ -36,8 +36,7 @@ public sealed record PortPublication(PortConfig Port, PublishOptions Options)
         PortConfig? shared = spec.Endpoint?.Ports.FirstOrDefault(p => p.TargetPort == Port.TargetPort && p.Protocol == Port.Protocol);
 
         // One label contains the options. Without this check, the new options would also open or close the existing port.
-        TextRules.PublishOptionsShared.Require(
-            shared is null || PublishOptions.Get(spec.Annotations, shared) == Options, Port.TargetPort);
+        TextRules.PublishOptionsShared.Require(shared is null || PublishOptions.Get(spec.Annotations, shared) == Options, Port.TargetPort);
         (spec.Endpoint ??= new EndpointSpec()).Ports.Add(Port.Clone());
         string options = Options.ToString();
         if (options.Length > 0)
@@ -66,6 +65,7 @@ public sealed record PortPublication(PortConfig Port, PublishOptions Options)
     }
 
     private bool IsReplaced(PortConfig other) =>
-        other.Protocol == Port.Protocol && other.PublishedPort == Port.PublishedPort
+        other.Protocol == Port.Protocol
+        && other.PublishedPort == Port.PublishedPort
         && (Port.PublishedPort != 0 || other.TargetPort == Port.TargetPort);
 }

@@ -39,7 +39,12 @@ public static class PortText
         string[] parts = text.Split(':');
         TextRules.PortForm.Require(parts.Length is 2 or 3);
         (uint target, Protocol? protocol) = ReadPort(parts[1]);
-        var port = new PortConfig { Name = parts[0], TargetPort = target, Protocol = protocol ?? Protocol.Tcp };
+        var port = new PortConfig
+        {
+            Name = parts[0],
+            TargetPort = target,
+            Protocol = protocol ?? Protocol.Tcp,
+        };
         if (parts.Length == 3)
         {
             (uint published, Protocol? second) = ReadPort(parts[2]);
@@ -111,11 +116,12 @@ public static class PortText
     /// <summary>Parses a protocol.</summary>
     /// <param name="name">The text, in any case.</param>
     /// <returns>The protocol.</returns>
-    internal static Protocol ReadProtocol(string name) => name.ToLowerInvariant() switch
-    {
-        "tcp" => Protocol.Tcp,
-        "udp" => Protocol.Udp,
-        "sctp" => Protocol.Sctp,
-        _ => throw TextRules.PortProtocol.Rejection(name),
-    };
+    internal static Protocol ReadProtocol(string name) =>
+        name.ToLowerInvariant() switch
+        {
+            "tcp" => Protocol.Tcp,
+            "udp" => Protocol.Udp,
+            "sctp" => Protocol.Sctp,
+            _ => throw TextRules.PortProtocol.Rejection(name),
+        };
 }

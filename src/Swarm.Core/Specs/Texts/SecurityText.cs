@@ -54,12 +54,14 @@ public static class SecurityText
         ArgumentNullException.ThrowIfNull(spec);
         Privileges privileges = spec.Privileges ?? new Privileges();
         List<string> options = privileges.NoNewPrivileges ? ["no-new-privileges"] : [];
-        options.AddRange(privileges.Seccomp?.Mode switch
-        {
-            SeccompMode.Unconfined => ["seccomp=unconfined"],
-            SeccompMode.Custom => [$"seccomp=({privileges.Seccomp.Profile.Length} bytes)"],
-            _ => Array.Empty<string>(),
-        });
+        options.AddRange(
+            privileges.Seccomp?.Mode switch
+            {
+                SeccompMode.Unconfined => ["seccomp=unconfined"],
+                SeccompMode.Custom => [$"seccomp=({privileges.Seccomp.Profile.Length} bytes)"],
+                _ => Array.Empty<string>(),
+            }
+        );
         if (privileges.Apparmor?.Mode == AppArmorMode.Disabled)
         {
             options.Add("apparmor=unconfined");
@@ -72,9 +74,11 @@ public static class SecurityText
         if (privileges.SelinuxContext is { } context)
         {
             options.AddRange(context.Disable ? ["label=disable"] : Array.Empty<string>());
-            options.AddRange(new[] { ("user", context.User), ("role", context.Role), ("type", context.Type), ("level", context.Level) }
-                .Where(static label => label.Item2.Length > 0)
-                .Select(static label => $"label={label.Item1}:{label.Item2}"));
+            options.AddRange(
+                new[] { ("user", context.User), ("role", context.Role), ("type", context.Type), ("level", context.Level) }
+                    .Where(static label => label.Item2.Length > 0)
+                    .Select(static label => $"label={label.Item1}:{label.Item2}")
+            );
         }
 
         return options;
@@ -90,7 +94,12 @@ public static class SecurityText
     {
         var seccomp = new Privileges.Types.SeccompOpts
         {
-            Mode = value switch { "unconfined" => SeccompMode.Unconfined, "builtin" => SeccompMode.Default, _ => SeccompMode.Custom },
+            Mode = value switch
+            {
+                "unconfined" => SeccompMode.Unconfined,
+                "builtin" => SeccompMode.Default,
+                _ => SeccompMode.Custom,
+            },
         };
         if (seccomp.Mode == SeccompMode.Custom)
         {

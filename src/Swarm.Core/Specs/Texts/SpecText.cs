@@ -30,10 +30,23 @@ public static class SpecText
         string lower = text.Trim().ToLowerInvariant();
         int end = lower.AsSpan().IndexOfAnyExcept("0123456789.");
         string unit = end < 0 ? "" : lower[end..].Trim();
-        int power = unit.TrimEnd('b').TrimEnd('i') switch { "" => 0, "k" => 1, "m" => 2, "g" => 3, "t" => 4, "p" => 5, _ => -1 };
+        int power = unit.TrimEnd('b').TrimEnd('i') switch
+        {
+            "" => 0,
+            "k" => 1,
+            "m" => 2,
+            "g" => 3,
+            "t" => 4,
+            "p" => 5,
+            _ => -1,
+        };
         decimal scale = 1L << (10 * Math.Max(power, 0));
         bool ok = decimal.TryParse(
-            end < 0 ? lower : lower[..end], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal number);
+            end < 0 ? lower : lower[..end],
+            NumberStyles.AllowDecimalPoint,
+            CultureInfo.InvariantCulture,
+            out decimal number
+        );
         TextRules.Bytes.Require(ok && power >= 0 && number <= long.MaxValue / scale);
         return (long)(number * scale);
     }

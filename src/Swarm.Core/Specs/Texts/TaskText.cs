@@ -25,7 +25,12 @@ public static class TaskText
         bool softOk = long.TryParse(parts[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long soft);
         bool hardOk = long.TryParse(parts[^1], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long hard);
         TextRules.Ulimit.Require(softOk && hardOk && parts.Length <= 2 && name.Length > 0);
-        return new ContainerSpec.Types.Ulimit { Name = name, Soft = soft, Hard = hard };
+        return new ContainerSpec.Types.Ulimit
+        {
+            Name = name,
+            Soft = soft,
+            Hard = hard,
+        };
     }
 
     /// <summary>Parses an additional host: NAME:ADDRESS.</summary>
@@ -59,8 +64,12 @@ public static class TaskText
     public static PlacementPreference ParsePreference(string text)
     {
         (string strategy, string label) = SpecText.ParsePair(text);
-        bool ok = strategy == "spread" && (_names.Contains(label)
-            || Array.Exists(_labels, p => label.Length > p.Length && label.StartsWith(p, StringComparison.OrdinalIgnoreCase)));
+        bool ok =
+            strategy == "spread"
+            && (
+                _names.Contains(label)
+                || Array.Exists(_labels, p => label.Length > p.Length && label.StartsWith(p, StringComparison.OrdinalIgnoreCase))
+            );
         TextRules.Spread.Require(ok);
         return ToPreference(label);
     }
@@ -74,7 +83,10 @@ public static class TaskText
 
     /// <summary>Creates a generic resource that has a number. Does not check the values.</summary>
     internal static GenericResource ToResource(string kind, long count) =>
-        new() { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        new()
+        {
+            DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
+        };
 
     /// <summary>Creates the preference that distributes tasks over the values of a label. Does not check the label.</summary>
     internal static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };

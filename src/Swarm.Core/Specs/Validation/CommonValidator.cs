@@ -58,7 +58,8 @@ internal static class CommonValidator
             return null;
         }
 
-        bool inRange = duration.Seconds is >= -MaxDurationSeconds and <= MaxDurationSeconds
+        bool inRange =
+            duration.Seconds is >= -MaxDurationSeconds and <= MaxDurationSeconds
             && duration.Nanos is > -NanosPerSecond and < NanosPerSecond
             && Math.Sign(duration.Seconds) * Math.Sign(duration.Nanos) >= 0;
         SpecRules.DurationForm.Require(inRange, what);

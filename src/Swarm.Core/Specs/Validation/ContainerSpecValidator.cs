@@ -17,7 +17,9 @@ internal static class ContainerSpecValidator
         SpecRules.ImageForm.Require(ImageReference.IsValid(spec.Image), spec.Image);
         Signals.Validate(spec.StopSignal, "ContainerSpec");
         SpecRules.StopGrace.Require(
-            CommonValidator.ToTimeSpan(spec.StopGracePeriod, "stop grace period") is not { Ticks: < 0 }, "ContainerSpec");
+            CommonValidator.ToTimeSpan(spec.StopGracePeriod, "stop grace period") is not { Ticks: < 0 },
+            "ContainerSpec"
+        );
         CommonValidator.Known(spec.Isolation, "isolation");
         Mounts(spec.Mounts);
         Health(spec.Healthcheck);
@@ -39,7 +41,8 @@ internal static class ContainerSpecValidator
             SpecRules.MountClusterVolume.Require(
                 mount.Type == Mount.Types.Type.Cluster || !mount.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal),
                 mount.Source,
-                type);
+                type
+            );
         }
     }
 
@@ -77,8 +80,7 @@ internal static class ContainerSpecValidator
         foreach (ConfigReference config in spec.Configs)
         {
             Reference("config", config.ConfigId, config.ConfigName, acceptNames);
-            SpecRules.SecretReference.Require(
-                config.TargetCase != ConfigReference.TargetOneofCase.None, "config", "no target provided");
+            SpecRules.SecretReference.Require(config.TargetCase != ConfigReference.TargetOneofCase.None, "config", "no target provided");
             if (config.File is not null)
             {
                 Target("config", config.ConfigName, config.File, files);
@@ -96,7 +98,10 @@ internal static class ContainerSpecValidator
     {
         // Paths such as ../x are valid, as in Docker, but not paths of directories.
         SpecRules.SecretReference.Require(
-            Path.GetFileName(file.Name.TrimEnd('/')) is not ("" or "." or ".."), kind, "no file target name provided");
+            Path.GetFileName(file.Name.TrimEnd('/')) is not ("" or "." or ".."),
+            kind,
+            "no file target name provided"
+        );
         SpecRules.SecretTarget.Require(files.TryAdd(file.Name, name), kind, files.GetValueOrDefault(file.Name), name, file.Name);
     }
 }

@@ -27,12 +27,13 @@ internal static class EndpointValidator
             SpecRules.PortRange.Require(port.TargetPort is >= 1 and <= MaxPort, "target", port.TargetPort);
             SpecRules.PortRange.Require(port.PublishedPort <= MaxPort, "published", port.PublishedPort);
             SpecRules.PortIngressVip.Require(
-                endpoint.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
-                || port.PublishMode != PortConfig.Types.PublishMode.Ingress);
+                endpoint.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr || port.PublishMode != PortConfig.Types.PublishMode.Ingress
+            );
             SpecRules.PortDuplicate.Require(
                 port.PublishedPort == 0 || published.Add((port.PublishedPort, port.Protocol)),
                 port.PublishedPort,
-                port.Protocol.ToString().ToLowerInvariant());
+                port.Protocol.ToString().ToLowerInvariant()
+            );
         }
     }
 
@@ -50,7 +51,8 @@ internal static class EndpointValidator
             SpecRules.PublishLabel.Require(
                 !name.StartsWith(PublishOptions.LabelPrefix, StringComparison.Ordinal) || PublishOptions.TryParse(value) is not null,
                 name,
-                value);
+                value
+            );
         }
     }
 }

@@ -26,12 +26,16 @@ internal static class NetworkSpecValidator
         SpecRules.NetworkIngressAttachable.Require(!spec!.Attachable || !spec.Ingress);
         CommonValidator.ServiceName(spec.Annotations);
         SpecRules.NetworkPredefinedLabel.Require(
-            !spec.Annotations!.Labels.ContainsKey(NetworkObjects.PredefinedLabel), NetworkObjects.PredefinedLabel);
+            !spec.Annotations!.Labels.ContainsKey(NetworkObjects.PredefinedLabel),
+            NetworkObjects.PredefinedLabel
+        );
         Driver(spec);
         CommonValidator.Driver(spec.Ipam?.Driver);
         string addressDriver = spec.Ipam?.Driver?.Name ?? NetworkObjects.DefaultAddressDriver;
         SpecRules.NetworkAddressDriver.Require(
-            string.Equals(addressDriver, NetworkObjects.DefaultAddressDriver, StringComparison.OrdinalIgnoreCase), addressDriver);
+            string.Equals(addressDriver, NetworkObjects.DefaultAddressDriver, StringComparison.OrdinalIgnoreCase),
+            addressDriver
+        );
         Subnets(spec);
     }
 
@@ -39,7 +43,10 @@ internal static class NetworkSpecValidator
     {
         SpecRules.NetworkIngressDriver.Require(!spec.Ingress || spec.DriverConfig is null or { Name: NetworkObjects.Overlay });
         CommonValidator.Driver(spec.DriverConfig);
-        SpecRules.NetworkSettingsSource.Require(spec.Network.Length == 0 || spec.DriverConfig is not (null or { Name: NetworkObjects.Overlay }), spec.Network);
+        SpecRules.NetworkSettingsSource.Require(
+            spec.Network.Length == 0 || spec.DriverConfig is not (null or { Name: NetworkObjects.Overlay }),
+            spec.Network
+        );
         if (spec.DriverConfig is not { } driver)
         {
             return;
@@ -63,7 +70,9 @@ internal static class NetworkSpecValidator
             bool isRange = IPNetwork.TryParse(config.Subnet, out IPNetwork subnet);
             SpecRules.NetworkSubnet.Require(isRange, config.Subnet);
             SpecRules.NetworkSubnetRoutable.Require(
-                AddressPoolRules.IsSizeOnly(subnet) || AddressPoolRules.IsRoutable(subnet), config.Subnet);
+                AddressPoolRules.IsSizeOnly(subnet) || AddressPoolRules.IsRoutable(subnet),
+                config.Subnet
+            );
             bool isIpv6 = subnet.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;
             int size = isIpv6 ? MaxIpv6SubnetSize : AddressPoolRules.MaxSubnetSize;
             SpecRules.NetworkSubnetSize.Require(!isOverlay || subnet.PrefixLength <= size, config.Subnet, size);
@@ -104,7 +113,10 @@ internal static class NetworkSpecValidator
         foreach (string reserved in config.Reserved.Values)
         {
             SpecRules.NetworkReserved.Require(
-                IPAddress.TryParse(reserved, out IPAddress? address) && subnet.Contains(address), config.Subnet, reserved);
+                IPAddress.TryParse(reserved, out IPAddress? address) && subnet.Contains(address),
+                config.Subnet,
+                reserved
+            );
         }
     }
 }

@@ -15,8 +15,10 @@ public static class SpecErrors
     {
         (SpecRules.NameForm, "the name must have only letters, digits, '-' and '_', and must start and end with a letter or digit"),
         (SpecRules.NameLength, "the name must have at most 63 characters"),
-        (SpecRules.SecretNameForm,
-            "the name must have at most 64 letters, digits, '-', '_' and '.', and must start and end with a letter or digit"),
+        (
+            SpecRules.SecretNameForm,
+            "the name must have at most 64 letters, digits, '-', '_' and '.', and must start and end with a letter or digit"
+        ),
         (SpecRules.DriverName, "the name of the driver is missing"),
         (SpecRules.UpdateDelay, "the delay of the {0} must not be negative"),
         (SpecRules.UpdateMonitor, "the monitoring time of the {0} must not be negative"),
@@ -76,7 +78,8 @@ public static class SpecErrors
             return error.Message.Replace(
                 string.Format(CultureInfo.InvariantCulture, known.Rule.Text, arguments),
                 string.Format(CultureInfo.InvariantCulture, known.Text, arguments),
-                StringComparison.Ordinal);
+                StringComparison.Ordinal
+            );
         }
         catch (FormatException)
         {

@@ -10,13 +10,15 @@ public static partial class SpecRules
     public static readonly SpecRule ServiceMode = new(
         "service-mode",
         InvalidArgument,
-        "service mode must be provided: replicated, global, replicated job or global job");
+        "service mode must be provided: replicated, global, replicated job or global job"
+    );
 
     /// <summary>A service has at most 1,000,000 replicas, and a job as many completions. Arguments: the number and the maximum.</summary>
     public static readonly SpecRule ReplicaCount = new(
         "replica-count",
         InvalidArgument,
-        "{0} replicas are too many for one service: use at most {1}");
+        "{0} replicas are too many for one service: use at most {1}"
+    );
 
     /// <summary>The labels for the placement strategy and the priority have valid values. Arguments: the error.</summary>
     public static readonly SpecRule PlacementLabel = new("placement-label", InvalidArgument, "{0}");
@@ -52,31 +54,32 @@ public static partial class SpecRules
     public static readonly SpecRule UpdateRatio = new(
         "update-ratio",
         InvalidArgument,
-        "TaskSpec: {0}-maxfailureratio cannot be less than 0 or bigger than 1");
+        "TaskSpec: {0}-maxfailureratio cannot be less than 0 or bigger than 1"
+    );
 
     /// <summary>A job has no settings for updates and rollbacks.</summary>
     public static readonly SpecRule JobUpdate = new(
         "job-update",
         InvalidArgument,
-        "update and rollback configurations are not allowed for a job");
+        "update and rollback configurations are not allowed for a job"
+    );
 
     /// <summary>
     /// The target port is from 1 to 65535. The published port can also be 0. Arguments: "target" or "published", and the port.
     /// </summary>
-    public static readonly SpecRule PortRange = new(
-        "port-range",
-        InvalidArgument,
-        "EndpointSpec: {0} port {1} is not between 1 and 65535");
+    public static readonly SpecRule PortRange = new("port-range", InvalidArgument, "EndpointSpec: {0} port {1} is not between 1 and 65535");
 
     /// <summary>A service publishes each port only once for each protocol. Arguments: the port and the protocol.</summary>
     public static readonly SpecRule PortDuplicate = new(
         "port-duplicate",
         InvalidArgument,
-        "EndpointSpec: duplicate published ports provided");
+        "EndpointSpec: duplicate published ports provided"
+    );
 
     /// <summary>A port on all nodes needs the endpoint mode VIP.</summary>
     public static readonly SpecRule PortIngressVip = new(
         "port-ingress-vip",
         InvalidArgument,
-        "EndpointSpec: port published with ingress mode can't be used with dnsrr mode");
+        "EndpointSpec: port published with ingress mode can't be used with dnsrr mode"
+    );
 }

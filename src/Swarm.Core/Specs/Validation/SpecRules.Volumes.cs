@@ -16,17 +16,20 @@ public static partial class SpecRules
     public static readonly SpecRule VolumeAccessType = new(
         "volume-access-type",
         InvalidArgument,
-        "Volume AccessMode must specify either Mount or Block access type");
+        "Volume AccessMode must specify either Mount or Block access type"
+    );
 
     /// <summary>A group has up to 64 letters, digits, '-', '_' and '.'. Arguments: the group.</summary>
     public static readonly SpecRule VolumeGroup = new(
         "volume-group",
         InvalidArgument,
-        "the group \"{0}\" is not valid: use at most 64 letters, digits, '-', '_' and '.'");
+        "the group \"{0}\" is not valid: use at most 64 letters, digits, '-', '_' and '.'"
+    );
 
     /// <summary>The size of a volume is not negative, and its limit is not less than its minimum. Arguments: both, in bytes.</summary>
     public static readonly SpecRule VolumeCapacity = new(
         "volume-capacity",
         InvalidArgument,
-        "the minimum size of {0} bytes and the limit of {1} bytes are not valid: use a limit of 0 (none), or at least the minimum");
+        "the minimum size of {0} bytes and the limit of {1} bytes are not valid: use a limit of 0 (none), or at least the minimum"
+    );
 }

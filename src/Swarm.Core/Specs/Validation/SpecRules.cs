@@ -15,7 +15,8 @@ public static partial class SpecRules
     public static readonly SpecRule SpecSize = new(
         "spec-size",
         InvalidArgument,
-        "the {0} spec has {1} bytes, but the maximum is {2}: move large data to configs");
+        "the {0} spec has {1} bytes, but the maximum is {2}: move large data to configs"
+    );
 
     /// <summary>An object needs a name.</summary>
     public static readonly SpecRule NamePresent = new("name-present", InvalidArgument, "name must be provided");
@@ -30,13 +31,15 @@ public static partial class SpecRules
     public static readonly SpecRule SecretNameForm = new(
         "secret-name-form",
         InvalidArgument,
-        "invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]");
+        "invalid name, only 64 [a-zA-Z0-9-_.] characters allowed, and the start and end character must be [a-zA-Z0-9]"
+    );
 
     /// <summary>A driver needs a name.</summary>
     public static readonly SpecRule DriverName = new(
         "driver-name",
         InvalidArgument,
-        "driver name: if driver is specified name is required");
+        "driver name: if driver is specified name is required"
+    );
 
     /// <summary>A duration must be valid. Arguments: the name of the value.</summary>
     public static readonly SpecRule DurationForm = new("duration-form", InvalidArgument, "{0} is not a valid duration");

@@ -41,7 +41,10 @@ public static class SpecValidator
         {
             SpecRules.SecretDriverData.Require(spec.Data.IsEmpty, driver.Name);
             SpecRules.TemplatingLanguage.Require(
-                spec.Templating is null || spec.Templating.Name == PayloadTemplate.Language, "secret", spec.Templating?.Name);
+                spec.Templating is null || spec.Templating.Name == PayloadTemplate.Language,
+                "secret",
+                spec.Templating?.Name
+            );
             return;
         }
 
@@ -112,16 +115,19 @@ public static class SpecValidator
         SpecRules.SpecPresent.Require(spec is not null, "cluster");
         SpecRules.ClusterCertificateExpiry.Require(
             CommonValidator.ToTimeSpan(spec!.CaConfig?.NodeCertExpiry, "certificate expiry") is not { } expiry
-            || expiry >= SwarmDefaults.MinNodeCertificateExpiry);
+                || expiry >= SwarmDefaults.MinNodeCertificateExpiry
+        );
         SpecRules.ClusterHeartbeat.Require(
-            CommonValidator.ToTimeSpan(spec.Dispatcher?.HeartbeatPeriod, "heartbeat period") is not { Ticks: < 0 });
+            CommonValidator.ToTimeSpan(spec.Dispatcher?.HeartbeatPeriod, "heartbeat period") is not { Ticks: < 0 }
+        );
         foreach (ExternalCA authority in spec.CaConfig?.ExternalCas ?? [])
         {
             SpecRules.ClusterExternalCa.Require(
                 authority.Protocol == ExternalCA.Types.CAProtocol.Cfssl
-                && Uri.TryCreate(authority.Url, UriKind.Absolute, out Uri? address)
-                && address.Scheme == Uri.UriSchemeHttps,
-                authority.Url);
+                    && Uri.TryCreate(authority.Url, UriKind.Absolute, out Uri? address)
+                    && address.Scheme == Uri.UriSchemeHttps,
+                authority.Url
+            );
         }
     }
 
@@ -134,11 +140,18 @@ public static class SpecValidator
     /// <param name="configs">The configs of the service, by id.</param>
     /// <exception cref="SwarmException">A value is missing. The reason is the id of <see cref="SpecRules.Template"/>.</exception>
     internal static void ValidateTemplates(
-        ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs) =>
-        TemplateValidator.Data(spec, secrets, configs);
+        ServiceSpec spec,
+        IReadOnlyDictionary<string, Secret> secrets,
+        IReadOnlyDictionary<string, Config> configs
+    ) => TemplateValidator.Data(spec, secrets, configs);
 
-    private static void Version(Annotations annotations) => SpecRules.DataVersionLabels.Require(
-        DataVersion.IsValid(annotations), annotations.Name, DataVersion.NameLabel, DataVersion.NumberLabel);
+    private static void Version(Annotations annotations) =>
+        SpecRules.DataVersionLabels.Require(
+            DataVersion.IsValid(annotations),
+            annotations.Name,
+            DataVersion.NameLabel,
+            DataVersion.NumberLabel
+        );
 
     private static void Data(ByteString data, string kind, int limit) =>
         SpecRules.DataSize.Require(data.Length > 0 && data.Length < limit, kind, limit);

@@ -31,7 +31,9 @@ internal static class TaskSpecValidator
         foreach (ResourceReference reference in spec.ResourceReferences)
         {
             SpecRules.ResourceReference.Require(
-                reference.ResourceId.Length > 0 && reference.ResourceType is ResourceType.Secret or ResourceType.Config or ResourceType.Volume);
+                reference.ResourceId.Length > 0
+                    && reference.ResourceType is ResourceType.Secret or ResourceType.Config or ResourceType.Volume
+            );
         }
 
         switch (spec.RuntimeCase)
@@ -68,15 +70,15 @@ internal static class TaskSpecValidator
             return;
         }
 
-        SpecRules.CpuFloor.Require(
-            resources.NanoCpus == 0 || resources.NanoCpus >= MinNanoCpus, resources.NanoCpus / NanosPerCpu);
-        SpecRules.MemoryFloor.Require(
-            resources.MemoryBytes == 0 || resources.MemoryBytes >= MinMemoryBytes, resources.MemoryBytes);
+        SpecRules.CpuFloor.Require(resources.NanoCpus == 0 || resources.NanoCpus >= MinNanoCpus, resources.NanoCpus / NanosPerCpu);
+        SpecRules.MemoryFloor.Require(resources.MemoryBytes == 0 || resources.MemoryBytes >= MinMemoryBytes, resources.MemoryBytes);
         foreach (GenericResource resource in resources.Generic)
         {
             DiscreteGenericResource? count = resource.DiscreteResourceSpec;
             SpecRules.GenericResource.Require(
-                count is { Kind.Length: > 0, Value: >= 1 }, count?.Kind ?? resource.NamedResourceSpec?.Kind ?? "(none)");
+                count is { Kind.Length: > 0, Value: >= 1 },
+                count?.Kind ?? resource.NamedResourceSpec?.Kind ?? "(none)"
+            );
         }
     }
 }

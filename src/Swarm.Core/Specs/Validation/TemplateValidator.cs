@@ -21,14 +21,17 @@ internal static class TemplateValidator
         var template = new TaskTemplate(Sample(spec), node: null);
 
         // The secrets and configs are not known yet.
-        Variables(spec, new TaskTemplate(Sample(spec), node: null)
-        {
-            Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
+        Variables(
+            spec,
+            new TaskTemplate(Sample(spec), node: null)
             {
-                ["secret"] = static _ => "",
-                ["config"] = static _ => "",
-            },
-        });
+                Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
+                {
+                    ["secret"] = static _ => "",
+                    ["config"] = static _ => "",
+                },
+            }
+        );
         foreach (string argument in Arguments(spec.Task))
         {
             TextLength(argument, "an argument");
@@ -98,8 +101,7 @@ internal static class TemplateValidator
     {
         const int MaxName = 100;
         int bytes = Encoding.UTF8.GetByteCount(text);
-        SpecRules.TextLength.Require(
-            bytes <= MaxTextBytes, what.Length > MaxName ? what[..MaxName] + "…" : what, bytes, MaxTextBytes);
+        SpecRules.TextLength.Require(bytes <= MaxTextBytes, what.Length > MaxName ? what[..MaxName] + "…" : what, bytes, MaxTextBytes);
     }
 
     // The labels of the service are known. All other fields exist for each task, and their values do not matter here.
@@ -109,12 +111,15 @@ internal static class TemplateValidator
 
     private static IEnumerable<string> Arguments(TaskSpec task) =>
         task.Container is { } container ? [.. container.Command, .. container.Args, .. container.Healthcheck?.Test ?? []]
-            : Process(task) is { } process ? [process.Command, .. process.Args] : [];
+        : Process(task) is { } process ? [process.Command, .. process.Args]
+        : [];
 
     private static ProcessSpec? Process(TaskSpec task) =>
         task.Generic is { Payload: { } payload } generic
         && string.Equals(generic.Kind, RuntimeNames.Process, StringComparison.OrdinalIgnoreCase)
-        && payload.TryUnpack(out ProcessSpec process) ? process : null;
+        && payload.TryUnpack(out ProcessSpec process)
+            ? process
+            : null;
 
     private static void All(TaskTemplate template, IDictionary<string, string>? values, string what)
     {

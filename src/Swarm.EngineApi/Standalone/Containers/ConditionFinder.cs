@@ -16,7 +16,12 @@ internal static class ConditionFinder
     /// <param name="body">The body. Its references to other objects are changed into names and ids that the engine knows.</param>
     /// <param name="engine">The name of the engine, if the client selected one as in <c>--name node-1/web</c>. Otherwise empty.</param>
     /// <exception cref="EngineApiException">A condition is invalid, or a container does not exist.</exception>
-    public static async Task<List<EngineCondition>> FindConditionsAsync(this StandaloneCluster cluster, EngineRequest request, CreateBody body, string engine)
+    public static async Task<List<EngineCondition>> FindConditionsAsync(
+        this StandaloneCluster cluster,
+        EngineRequest request,
+        CreateBody body,
+        string engine
+    )
     {
         var conditions = new List<EngineCondition>();
         if (engine.Length > 0)
@@ -32,9 +37,11 @@ internal static class ConditionFinder
 
         foreach (PlacementExpression affinity in body.Affinities)
         {
-            conditions.Add(affinity.Key == "image"
-                ? await FindByImageAsync(cluster, request, affinity)
-                : cluster.Use(state => state.FindByAffinity(affinity)));
+            conditions.Add(
+                affinity.Key == "image"
+                    ? await FindByImageAsync(cluster, request, affinity)
+                    : cluster.Use(state => state.FindByAffinity(affinity))
+            );
         }
 
         var names = new Dictionary<(ReferenceKind, string), string>();
@@ -49,7 +56,12 @@ internal static class ConditionFinder
 
     // Returns the name of the object on its engine.
     private static async Task<string> AddReferenceAsync(
-        StandaloneCluster cluster, EngineRequest request, ReferenceKind kind, string reference, List<EngineCondition> conditions)
+        StandaloneCluster cluster,
+        EngineRequest request,
+        ReferenceKind kind,
+        string reference,
+        List<EngineCondition> conditions
+    )
     {
         string text = $"{kind.ToString().ToLowerInvariant()} {reference}";
         if (kind == ReferenceKind.Container)
@@ -60,7 +72,10 @@ internal static class ConditionFinder
         }
 
         IReadOnlyList<EngineResult> objects = await cluster.FindObjectsAsync(
-            request, kind == ReferenceKind.Network ? StandaloneNetworkRoutes.Start : StandaloneVolumeRoutes.Start, reference);
+            request,
+            kind == ReferenceKind.Network ? StandaloneNetworkRoutes.Start : StandaloneVolumeRoutes.Start,
+            reference
+        );
         (string engine, string name) = StandaloneRequests.SplitReference(reference);
         if (objects.Count > 0)
         {
@@ -76,15 +91,21 @@ internal static class ConditionFinder
         return name;
     }
 
-    private static async Task<EngineCondition> FindByImageAsync(StandaloneCluster cluster, EngineRequest request, PlacementExpression affinity)
+    private static async Task<EngineCondition> FindByImageAsync(
+        StandaloneCluster cluster,
+        EngineRequest request,
+        PlacementExpression affinity
+    )
     {
         IReadOnlyList<EngineResult> lists = await cluster.FindAllAsync(request, "/images/json");
         return new EngineCondition(
             $"affinity {affinity}",
             affinity.IsPreference,
-            lists.Where(list => affinity.Matches(list.Json.AsItems().SelectMany(GetNames)))
+            lists
+                .Where(list => affinity.Matches(list.Json.AsItems().SelectMany(GetNames)))
                 .Select(static list => list.Engine.Id)
-                .ToHashSet());
+                .ToHashSet()
+        );
     }
 
     // An image can be named with or without its tag.

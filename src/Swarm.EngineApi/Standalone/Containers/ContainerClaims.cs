@@ -72,7 +72,8 @@ internal static class ContainerClaims
         }
     }
 
-    private static JsonArray Describe(GenericResource claim) => claim.NamedResourceSpec is { } named
-        ? new JsonArray([named.Kind, named.Value])
-        : new JsonArray([claim.DiscreteResourceSpec.Kind, claim.DiscreteResourceSpec.Value]);
+    private static JsonArray Describe(GenericResource claim) =>
+        claim.NamedResourceSpec is { } named
+            ? new JsonArray([named.Kind, named.Value])
+            : new JsonArray([claim.DiscreteResourceSpec.Kind, claim.DiscreteResourceSpec.Value]);
 }

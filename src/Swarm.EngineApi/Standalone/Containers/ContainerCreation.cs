@@ -22,8 +22,9 @@ internal static class ContainerCreation
         using NameReservation nameReservation = await cluster.ReserveNameAsync(name, request.Aborted);
         ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
         AddPlatform(task, request.Query("platform"));
-        (string address, IReadOnlyList<GenericResource> claims) =
-            cluster.Use(state => state.Place(task, conditions, cluster.Time.GetUtcNow()));
+        (string address, IReadOnlyList<GenericResource> claims) = cluster.Use(state =>
+            state.Place(task, conditions, cluster.Time.GetUtcNow())
+        );
         EngineMember member = cluster.GetMember(address);
         try
         {
@@ -61,7 +62,9 @@ internal static class ContainerCreation
             Platforms =
             {
                 parts is [var one]
-                    ? one is "linux" or "windows" ? new Platform { Os = one } : new Platform { Architecture = one }
+                    ? one is "linux" or "windows"
+                        ? new Platform { Os = one }
+                        : new Platform { Architecture = one }
                     : new Platform { Os = parts[0], Architecture = parts[1] },
             },
         };
@@ -69,8 +72,8 @@ internal static class ContainerCreation
 
     private static Task<EngineReply> SendAsync(EngineRequest request, EngineMember member, CreateBody body, string name)
     {
-        IEnumerable<KeyValuePair<string, string?>> query = request.Http.Request.Query
-            .Where(static item => item.Key != "name")
+        IEnumerable<KeyValuePair<string, string?>> query = request
+            .Http.Request.Query.Where(static item => item.Key != "name")
             .Select(static item => KeyValuePair.Create(item.Key, (string?)item.Value.ToString()));
         query = name.Length > 0 ? query.Append(KeyValuePair.Create("name", (string?)name)) : query;
         return member.SendAsync(request, HttpMethod.Post, "/containers/create" + QueryString.Create(query), body.Json);

@@ -13,7 +13,10 @@ internal static class ContainerFinder
     /// <param name="reference">The id or the name, for example <c>web</c> or <c>node-1/web</c>.</param>
     /// <exception cref="EngineApiException">There is no such container, there are several, or its engine is gone.</exception>
     public static async Task<(FoundContainer Container, EngineMember Member)> FindContainerAsync(
-        this StandaloneCluster cluster, EngineRequest request, string reference)
+        this StandaloneCluster cluster,
+        EngineRequest request,
+        string reference
+    )
     {
         IReadOnlyList<FoundContainer> found = cluster.Use(state => state.Find(reference));
         if (found.Count == 0)
@@ -28,17 +31,25 @@ internal static class ContainerFinder
             [] => throw EngineApiException.NotFound($"No such container: {reference}"),
             _ => throw EngineApiException.BadRequest(
                 $"container {reference} is ambiguous ({found.Count} matches found): "
-                    + $"use {string.Join(" or ", found.Select(static c => c.FullName))}"),
+                    + $"use {string.Join(" or ", found.Select(static c => c.FullName))}"
+            ),
         };
         EngineMember member = cluster.GetMember(container.Address);
-        return container.IsReady ? (container, member) : throw EngineApiException.Unavailable(
-            $"the engine of the container {container.FullName} does not respond: {member.Status.Problem}");
+        return container.IsReady
+            ? (container, member)
+            : throw EngineApiException.Unavailable(
+                $"the engine of the container {container.FullName} does not respond: {member.Status.Problem}"
+            );
     }
 
     /// <summary>Reserves a name for a new or renamed container.</summary>
     /// <returns>Ends the reservation.</returns>
     /// <exception cref="EngineApiException">Another container has the name.</exception>
-    public static async Task<NameReservation> ReserveNameAsync(this StandaloneCluster cluster, string name, CancellationToken cancellationToken)
+    public static async Task<NameReservation> ReserveNameAsync(
+        this StandaloneCluster cluster,
+        string name,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
@@ -49,8 +60,10 @@ internal static class ContainerFinder
             }
 
             // The event about its removal or its new name can be late.
-            if (owner is { IsReady: true }
-                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, cancellationToken))?.Name != name)
+            if (
+                owner is { IsReady: true }
+                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, cancellationToken))?.Name != name
+            )
             {
                 continue;
             }
@@ -58,7 +71,8 @@ internal static class ContainerFinder
             string user = owner is null ? "another request" : $"container \"{owner.Container.Id}\" on {owner.Engine.Name}";
             throw EngineApiException.Conflict(
                 $"Conflict. The container name \"/{name}\" is already in use by {user}. "
-                    + "You have to remove (or rename) that container to be able to reuse that name.");
+                    + "You have to remove (or rename) that container to be able to reuse that name."
+            );
         }
     }
 
@@ -68,8 +82,9 @@ internal static class ContainerFinder
         (string engine, string name) = StandaloneRequests.SplitReference(reference);
         if (name.Length > 0)
         {
-            await Task.WhenAll(cluster.GetReady(engine.Length > 0 ? [engine] : null)
-                .Select(member => member.TryRefreshAsync(name, cancellationToken)));
+            await Task.WhenAll(
+                cluster.GetReady(engine.Length > 0 ? [engine] : null).Select(member => member.TryRefreshAsync(name, cancellationToken))
+            );
         }
     }
 }

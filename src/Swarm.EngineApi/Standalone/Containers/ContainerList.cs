@@ -23,10 +23,15 @@ internal static class ContainerList
     /// <param name="limit">The maximum number of containers. 0 means all.</param>
     /// <param name="client">The name and version of the client.</param>
     public static JsonArray Merge(
-        IEnumerable<(EngineDetails Engine, JsonNode List)> lists, IEnumerable<FoundContainer> gone, int limit, string client)
+        IEnumerable<(EngineDetails Engine, JsonNode List)> lists,
+        IEnumerable<FoundContainer> gone,
+        int limit,
+        string client
+    )
     {
-        IEnumerable<JsonObject> responding = lists.SelectMany(
-            list => list.List.AsItems().OfType<JsonObject>().Select(container => Change(container, list.Engine)));
+        IEnumerable<JsonObject> responding = lists.SelectMany(list =>
+            list.List.AsItems().OfType<JsonObject>().Select(container => Change(container, list.Engine))
+        );
         JsonObject[] all = [.. responding.Concat(gone.Select(Create)).OrderByDescending(static c => c.GetNumber("Created"))];
         foreach (JsonObject container in IsWithoutSlashes(client) ? all : [])
         {
@@ -47,8 +52,10 @@ internal static class ContainerList
         && filters.Matches("status", container.Container.State)
         && filters.Matches("node", container.Engine.Name)
         && filters.MatchesLabels("label", container.Container.Labels.ToDictionary())
-        && (!filters.Has("name") || filters["name"].Any(
-            name => container.Container.Name.Contains(name.Trim('^', '$', '/'), StringComparison.Ordinal)));
+        && (
+            !filters.Has("name")
+            || filters["name"].Any(name => container.Container.Name.Contains(name.Trim('^', '$', '/'), StringComparison.Ordinal))
+        );
 
     /// <summary>Gets the name of a container in the cluster, for example <c>/node-1/web</c>.</summary>
     public static string AddEngine(string name, EngineDetails engine) => $"/{engine.Name}/{name.TrimStart('/')}";

@@ -30,22 +30,25 @@ internal sealed class ContainerPlacer
 
     private NodeSet Nodes => _placer.Nodes;
 
-    public void SetEngine(EngineDetails engine, bool isReady) => Nodes.AddOrUpdateNode(new Node
-    {
-        Id = engine.Id,
-        Spec = new NodeSpec
-        {
-            // An engine has only one kind of labels. Placement plugins read them as the labels of a node.
-            Annotations = new Annotations { Name = engine.Name, Labels = { engine.Description.Engine.Labels } },
-            Availability = NodeSpec.Types.Availability.Active,
-        },
-        Description = engine.Description,
-        Status = new NodeStatus
-        {
-            State = isReady ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Down,
-            Addr = engine.IpAddress,
-        },
-    });
+    public void SetEngine(EngineDetails engine, bool isReady) =>
+        Nodes.AddOrUpdateNode(
+            new Node
+            {
+                Id = engine.Id,
+                Spec = new NodeSpec
+                {
+                    // An engine has only one kind of labels. Placement plugins read them as the labels of a node.
+                    Annotations = new Annotations { Name = engine.Name, Labels = { engine.Description.Engine.Labels } },
+                    Availability = NodeSpec.Types.Availability.Active,
+                },
+                Description = engine.Description,
+                Status = new NodeStatus
+                {
+                    State = isReady ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Down,
+                    Addr = engine.IpAddress,
+                },
+            }
+        );
 
     public void RemoveEngine(string engineId) => Nodes.RemoveNode(engineId);
 
@@ -122,8 +125,11 @@ internal sealed class ContainerPlacer
             return $"none meets the condition \"{last.Text}\"";
         }
 
-        IEnumerable<string> texts = conditions.Where(static c => !c.IsPreference).Select(condition =>
-            $"{condition.Text} ({string.Join(", ", condition.Engines.Select(GetName).Order(StringComparer.Ordinal))})");
+        IEnumerable<string> texts = conditions
+            .Where(static c => !c.IsPreference)
+            .Select(condition =>
+                $"{condition.Text} ({string.Join(", ", condition.Engines.Select(GetName).Order(StringComparer.Ordinal))})"
+            );
         return $"none that responds meets all conditions: {string.Join("; ", texts)}";
     }
 
@@ -145,9 +151,13 @@ internal sealed class ContainerPlacer
     // Null if no engine is suitable. Then the ordinary decision explains why.
     private PlacementDecision? DecideRandomly(ClusterTask task, HashSet<string> engines, DateTimeOffset now)
     {
-        PlacementDecision[] suitable = [.. engines.Order(StringComparer.Ordinal)
-            .Select(engine => _placer.Check(task.WithNodeId(engine)))
-            .Where(static decision => decision.Failure is null)];
+        PlacementDecision[] suitable =
+        [
+            .. engines
+                .Order(StringComparer.Ordinal)
+                .Select(engine => _placer.Check(task.WithNodeId(engine)))
+                .Where(static decision => decision.Failure is null),
+        ];
         if (suitable.Length == 0)
         {
             return null;
@@ -165,6 +175,7 @@ internal sealed class ContainerPlacer
 
         public HashSet<string> Engines { get; set; } = [];
 
-        public string? Filter(PlacementContext context, NodeInfo node) => Engines.Contains(node.Id) ? null : "scheduling constraints not satisfied";
+        public string? Filter(PlacementContext context, NodeInfo node) =>
+            Engines.Contains(node.Id) ? null : "scheduling constraints not satisfied";
     }
 }

@@ -44,11 +44,14 @@ internal static class ContainerTasks
             task.Spec.LogDriver = new Driver { Name = driver };
         }
 
-        task.Spec.Container.Mounts.AddRange(GetVolumeDrivers(host).Select(static driver => new Mount
-        {
-            Type = Mount.Types.Type.Volume,
-            VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = driver } },
-        }));
+        task.Spec.Container.Mounts.AddRange(
+            GetVolumeDrivers(host)
+                .Select(static driver => new Mount
+                {
+                    Type = Mount.Types.Type.Volume,
+                    VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = driver } },
+                })
+        );
         return task;
     }
 
@@ -68,7 +71,10 @@ internal static class ContainerTasks
         return new Resources
         {
             MemoryBytes = reserved > 0 ? reserved : Math.Max(0, host.GetNumber("Memory")),
-            NanoCpus = cpus > 0 ? cpus : quota > 0 && period > 0 ? (long)((Int128)quota * NanoPerCpu / period) : 0,
+            NanoCpus =
+                cpus > 0 ? cpus
+                : quota > 0 && period > 0 ? (long)((Int128)quota * NanoPerCpu / period)
+                : 0,
         };
     }
 
@@ -77,16 +83,19 @@ internal static class ContainerTasks
         // Without a network of its own, a container uses the ports that it exposes.
         if (host.GetText("NetworkMode") == "host")
         {
-            return config.GetFields("ExposedPorts")
+            return config
+                .GetFields("ExposedPorts")
                 .Select(static port => CreatePort(port.Key, port.Key.Split('/')[0]))
                 .OfType<PortConfig>();
         }
 
         // Two containers can use the same port with different addresses. Then the engine decides.
         return host.GetFields("PortBindings")
-            .SelectMany(static port => port.Value.AsItems()
-                .Where(static binding => binding.GetText("HostIp") is "" or "0.0.0.0" or "::")
-                .Select(binding => CreatePort(port.Key, binding.GetText("HostPort"))))
+            .SelectMany(static port =>
+                port.Value.AsItems()
+                    .Where(static binding => binding.GetText("HostIp") is "" or "0.0.0.0" or "::")
+                    .Select(binding => CreatePort(port.Key, binding.GetText("HostPort")))
+            )
             .OfType<PortConfig>();
     }
 
@@ -95,7 +104,8 @@ internal static class ContainerTasks
         uint.TryParse(published, NumberStyles.None, CultureInfo.InvariantCulture, out uint port) && port > 0
             ? new PortConfig
             {
-                Protocol = target.EndsWith("/udp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Udp
+                Protocol =
+                    target.EndsWith("/udp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Udp
                     : target.EndsWith("/sctp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Sctp
                     : PortConfig.Types.Protocol.Tcp,
                 PublishedPort = port,
@@ -103,8 +113,9 @@ internal static class ContainerTasks
             }
             : null;
 
-    private static IEnumerable<string> GetVolumeDrivers(JsonNode? host) => host.GetItems("Mounts")
-        .Select(static mount => mount.Get("VolumeOptions").Get("DriverConfig").GetText("Name"))
-        .Append(host.GetText("VolumeDriver"))
-        .Where(static driver => driver.Length > 0);
+    private static IEnumerable<string> GetVolumeDrivers(JsonNode? host) =>
+        host.GetItems("Mounts")
+            .Select(static mount => mount.Get("VolumeOptions").Get("DriverConfig").GetText("Name"))
+            .Append(host.GetText("VolumeDriver"))
+            .Where(static driver => driver.Length > 0);
 }

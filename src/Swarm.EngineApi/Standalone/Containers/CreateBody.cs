@@ -48,8 +48,7 @@ internal sealed class CreateBody
 
     /// <summary>Gets the conditions about other containers and images on the engine.</summary>
     /// <exception cref="EngineApiException">A condition is not valid.</exception>
-    public IReadOnlyList<PlacementExpression> Affinities =>
-        [.. _affinities.Select(static a => PlacementExpression.Parse("affinity", a))];
+    public IReadOnlyList<PlacementExpression> Affinities => [.. _affinities.Select(static a => PlacementExpression.Parse("affinity", a))];
 
     /// <summary>Gets whether a network exists on each engine.</summary>
     public static bool IsBuiltIn(string network) => network is "" or "default" or "bridge" or "host" or "none" or "nat";
@@ -58,11 +57,13 @@ internal sealed class CreateBody
     public IReadOnlySet<(ReferenceKind Kind, string Name)> GetReferences()
     {
         var references = new HashSet<(ReferenceKind, string)>();
-        ChangeReferences((kind, name) =>
-        {
-            references.Add((kind, name));
-            return name;
-        });
+        ChangeReferences(
+            (kind, name) =>
+            {
+                references.Add((kind, name));
+                return name;
+            }
+        );
         return references;
     }
 

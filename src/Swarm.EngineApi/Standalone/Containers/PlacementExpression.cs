@@ -40,15 +40,21 @@ internal sealed partial class PlacementExpression
         }
 
         string value = parts.Groups["value"].Value;
-        string pattern = value.Length > 2 && value[0] == '/' && value[^1] == '/'
-            ? value[1..^1]
-            : $"^{Regex.Escape(value).Replace("\\*", ".*", StringComparison.Ordinal)}$";
+        string pattern =
+            value.Length > 2 && value[0] == '/' && value[^1] == '/'
+                ? value[1..^1]
+                : $"^{Regex.Escape(value).Replace("\\*", ".*", StringComparison.Ordinal)}$";
         try
         {
             // This implementation needs linear time for each expression, so a client cannot stop the cluster with an expression.
             var compiled = new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
             return new PlacementExpression(
-                text, parts.Groups["key"].Value, parts.Groups["operator"].Value == "==", parts.Groups["preference"].Success, compiled);
+                text,
+                parts.Groups["key"].Value,
+                parts.Groups["operator"].Value == "==",
+                parts.Groups["preference"].Success,
+                compiled
+            );
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
@@ -64,6 +70,7 @@ internal sealed partial class PlacementExpression
 
     [GeneratedRegex(
         @"^\s*(?<key>[A-Za-z_][\w.-]*)\s*(?<operator>==|!=)\s*(?<preference>~)?(?<value>\S(.*\S)?)\s*$",
-        RegexOptions.CultureInvariant)]
+        RegexOptions.CultureInvariant
+    )]
     private static partial Regex Form();
 }

@@ -35,19 +35,21 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
         IReadOnlyList<EngineResult> results = await cluster.GetAllAsync(request, Start + "json");
         _ = int.TryParse(request.Query("limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int limit);
         Filters filters = Filters.Parse(request.Query("filters"));
-        FoundContainer[] gone = request.Flag("all") || limit > 0
-            ? [.. cluster.Use(static state => state.Containers.ToArray()).Where(c => !c.IsReady && ContainerList.Matches(c, filters))]
-            : [];
+        FoundContainer[] gone =
+            request.Flag("all") || limit > 0
+                ? [.. cluster.Use(static state => state.Containers.ToArray()).Where(c => !c.IsReady && ContainerList.Matches(c, filters))]
+                : [];
         string client = request.Http.Request.Headers[HeaderNames.UserAgent].ToString();
         await request.WriteJsonAsync(ContainerList.Merge(results.Select(static r => (r.Engine, r.Json)), gone, limit, client));
     }
 
-    private Task ForwardOrChangeAsync(EngineRequest request) => request.SplitPath().Action switch
-    {
-        "json" => InspectAsync(request),
-        "rename" => RenameAsync(request),
-        _ => ForwardAsync(request),
-    };
+    private Task ForwardOrChangeAsync(EngineRequest request) =>
+        request.SplitPath().Action switch
+        {
+            "json" => InspectAsync(request),
+            "rename" => RenameAsync(request),
+            _ => ForwardAsync(request),
+        };
 
     private async Task ForwardAsync(EngineRequest request)
     {
@@ -60,7 +62,11 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
     private async Task InspectAsync(EngineRequest request)
     {
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.SplitPath().Reference);
-        EngineReply reply = await member.SendAsync(request, HttpMethod.Get, $"{Start}{found.Container.Id}/json{request.Http.Request.QueryString}");
+        EngineReply reply = await member.SendAsync(
+            request,
+            HttpMethod.Get,
+            $"{Start}{found.Container.Id}/json{request.Http.Request.QueryString}"
+        );
         JsonNode container = reply.GetResult();
         PublishedPorts.Change(container, found.Engine.IpAddress);
         container["Node"] = new JsonObject
@@ -81,7 +87,11 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.SplitPath().Reference);
         string name = request.Query("name").TrimStart('/');
         using NameReservation reservation = await cluster.ReserveNameAsync(name, request.Aborted);
-        EngineReply reply = await member.SendAsync(request, HttpMethod.Post, $"{Start}{found.Container.Id}/rename?name={Uri.EscapeDataString(name)}");
+        EngineReply reply = await member.SendAsync(
+            request,
+            HttpMethod.Post,
+            $"{Start}{found.Container.Id}/rename?name={Uri.EscapeDataString(name)}"
+        );
         if (reply.IsSuccess)
         {
             await member.TryRefreshAsync(found.Container.Id, request.Aborted);
@@ -94,7 +104,11 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
     private async Task RemoveAsync(EngineRequest request)
     {
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.GetReference());
-        EngineReply reply = await member.SendAsync(request, HttpMethod.Delete, $"{Start}{found.Container.Id}{request.Http.Request.QueryString}");
+        EngineReply reply = await member.SendAsync(
+            request,
+            HttpMethod.Delete,
+            $"{Start}{found.Container.Id}{request.Http.Request.QueryString}"
+        );
         if (reply.IsSuccess || reply.IsNotFound)
         {
             cluster.Change(state => state.RemoveContainer(found.Engine.Id, found.Container.Id));
@@ -106,9 +120,11 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
     private async Task CommitAsync(EngineRequest request)
     {
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.Query("container"));
-        request.Http.Request.QueryString = QueryString.Create(request.Http.Request.Query
-            .SelectMany(static item => item.Value.Select(value => KeyValuePair.Create(item.Key, value)))
-            .Select(item => item.Key == "container" ? KeyValuePair.Create(item.Key, (string?)found.Container.Id) : item));
+        request.Http.Request.QueryString = QueryString.Create(
+            request
+                .Http.Request.Query.SelectMany(static item => item.Value.Select(value => KeyValuePair.Create(item.Key, value)))
+                .Select(item => item.Key == "container" ? KeyValuePair.Create(item.Key, (string?)found.Container.Id) : item)
+        );
         await member.ForwardAsync(request, "/commit");
     }
 

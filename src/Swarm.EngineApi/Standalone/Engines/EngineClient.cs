@@ -21,15 +21,17 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
     /// <param name="limit">The time limit. <see cref="Timeout.InfiniteTimeSpan"/> for work that can take any time.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
-    public Task<EngineReply> SendAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) => LimitAsync(
-        async token =>
-        {
-            using HttpResponseMessage response = await StartAsync(call, token);
-            byte[] body = await response.Content.ReadAsByteArrayAsync(token);
-            return new EngineReply((int)response.StatusCode, response.Content.Headers.ContentType?.ToString() ?? "", body);
-        },
-        limit,
-        cancellationToken);
+    public Task<EngineReply> SendAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
+        LimitAsync(
+            async token =>
+            {
+                using HttpResponseMessage response = await StartAsync(call, token);
+                byte[] body = await response.Content.ReadAsByteArrayAsync(token);
+                return new EngineReply((int)response.StatusCode, response.Content.Headers.ContentType?.ToString() ?? "", body);
+            },
+            limit,
+            cancellationToken
+        );
 
     /// <summary>Starts a request whose response has no end, or can be large.</summary>
     /// <param name="call">The request.</param>
@@ -46,23 +48,25 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
     /// <param name="cancellationToken">Cancels the start of the request, but not the response.</param>
     /// <returns>The body. The caller disposes it.</returns>
     /// <exception cref="EngineApiException">The engine does not respond, or it returned an error.</exception>
-    public Task<Stream> OpenStreamAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) => LimitAsync(
-        async token =>
-        {
-            HttpResponseMessage response = await StartAsync(call, token);
-            if (response.IsSuccessStatusCode)
+    public Task<Stream> OpenStreamAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
+        LimitAsync(
+            async token =>
             {
-                // The stream owns the connection.
-                return await response.Content.ReadAsStreamAsync(token);
-            }
+                HttpResponseMessage response = await StartAsync(call, token);
+                if (response.IsSuccessStatusCode)
+                {
+                    // The stream owns the connection.
+                    return await response.Content.ReadAsStreamAsync(token);
+                }
 
-            using (response)
-            {
-                throw new EngineReply((int)response.StatusCode, "", await response.Content.ReadAsByteArrayAsync(token)).CreateError();
-            }
-        },
-        limit,
-        cancellationToken);
+                using (response)
+                {
+                    throw new EngineReply((int)response.StatusCode, "", await response.Content.ReadAsByteArrayAsync(token)).CreateError();
+                }
+            },
+            limit,
+            cancellationToken
+        );
 
     private Task<HttpResponseMessage> StartAsync(EngineCall call, CancellationToken cancellationToken)
     {
@@ -141,14 +145,16 @@ internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemor
 
     /// <summary>Gets the body of a successful response.</summary>
     /// <exception cref="EngineApiException">The engine returned an error. The client gets the same error.</exception>
-    public JsonNode GetResult() => IsSuccess && JsonFields.Parse(Body.Span) is { } json
-        ? json
-        : throw CreateError();
+    public JsonNode GetResult() => IsSuccess && JsonFields.Parse(Body.Span) is { } json ? json : throw CreateError();
 
     /// <summary>Creates the error with the text of the engine.</summary>
-    public EngineApiException CreateError() => new(
-        IsSuccess ? StatusCodes.Status502BadGateway : Status,
-        JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text ? text : $"the Docker Engine returned the status {Status}");
+    public EngineApiException CreateError() =>
+        new(
+            IsSuccess ? StatusCodes.Status502BadGateway : Status,
+            JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text
+                ? text
+                : $"the Docker Engine returned the status {Status}"
+        );
 
     /// <summary>Sends the response to the client.</summary>
     public Task SendToAsync(EngineRequest request) =>

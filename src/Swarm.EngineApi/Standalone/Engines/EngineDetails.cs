@@ -48,8 +48,9 @@ internal sealed record EngineDetails
 
         foreach (string type in (string[])["Volume", "Network", "Log"])
         {
-            engine.Plugins.AddRange(info.Get("Plugins").GetItems(type).Select(
-                name => new PluginDescription { Type = type, Name = name.AsText() }));
+            engine.Plugins.AddRange(
+                info.Get("Plugins").GetItems(type).Select(name => new PluginDescription { Type = type, Name = name.AsText() })
+            );
         }
 
         return new EngineDetails
@@ -76,18 +77,23 @@ internal sealed record EngineDetails
     /// </summary>
     /// <param name="key">The key, for example <c>storagedriver</c>, <c>node.hostname</c> or <c>region</c>.</param>
     /// <returns>The values. None if the engine does not have the label.</returns>
-    public IReadOnlyList<string> GetValues(string key) => key switch
-    {
-        "node" => [Name, Id],
-        "node.id" => [Id],
-        "node.hostname" => [Name],
-        "node.ip" => [IpAddress],
-        "storagedriver" => [StorageDriver],
-        "kernelversion" => [Kernel],
-        "operatingsystem" => [OperatingSystem],
-        "ostype" or "node.platform.os" => [Description.Platform.Os],
-        "node.platform.arch" => [Description.Platform.Architecture],
-        _ => Description.Engine.Labels.TryGetValue(
-            key.StartsWith(EngineLabels, StringComparison.Ordinal) ? key[EngineLabels.Length..] : key, out string? label) ? [label] : [],
-    };
+    public IReadOnlyList<string> GetValues(string key) =>
+        key switch
+        {
+            "node" => [Name, Id],
+            "node.id" => [Id],
+            "node.hostname" => [Name],
+            "node.ip" => [IpAddress],
+            "storagedriver" => [StorageDriver],
+            "kernelversion" => [Kernel],
+            "operatingsystem" => [OperatingSystem],
+            "ostype" or "node.platform.os" => [Description.Platform.Os],
+            "node.platform.arch" => [Description.Platform.Architecture],
+            _ => Description.Engine.Labels.TryGetValue(
+                key.StartsWith(EngineLabels, StringComparison.Ordinal) ? key[EngineLabels.Length..] : key,
+                out string? label
+            )
+                ? [label]
+                : [],
+        };
 }

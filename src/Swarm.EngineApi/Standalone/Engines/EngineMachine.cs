@@ -28,7 +28,9 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
     public EngineAction GetNext(DateTimeOffset now, out TimeSpan delay)
     {
         delay = _dueAt > now ? _dueAt - now : TimeSpan.Zero;
-        return delay > TimeSpan.Zero ? EngineAction.Wait : _isConnected ? EngineAction.Check : EngineAction.Connect;
+        return delay > TimeSpan.Zero ? EngineAction.Wait
+            : _isConnected ? EngineAction.Check
+            : EngineAction.Connect;
     }
 
     /// <summary>The engine is connected, and its containers are known.</summary>
@@ -68,7 +70,10 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         }
 
         TimeSpan maxDelay = checkInterval > retryDelay ? checkInterval : retryDelay;
-        _delay = _delay == TimeSpan.Zero ? retryDelay : _delay * 2 < maxDelay ? _delay * 2 : maxDelay;
+        _delay =
+            _delay == TimeSpan.Zero ? retryDelay
+            : _delay * 2 < maxDelay ? _delay * 2
+            : maxDelay;
         (_isConnected, State, _dueAt) = (false, EngineState.Gone, now + _delay);
     }
 

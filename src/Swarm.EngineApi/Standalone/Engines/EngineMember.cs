@@ -32,11 +32,18 @@ internal sealed class EngineMember : IAsyncDisposable
     /// <summary>Creates a member. Does not connect to the engine yet.</summary>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
     public EngineMember(
-        Uri endpoint, StandaloneSwarmOptions options, StandaloneCluster cluster, IHttpForwarder forwarder, TimeProvider time, ILogger logger)
+        Uri endpoint,
+        StandaloneSwarmOptions options,
+        StandaloneCluster cluster,
+        IHttpForwarder forwarder,
+        TimeProvider time,
+        ILogger logger
+    )
     {
         (_endpoint, _options, _cluster, _time, _logger) = (endpoint, options, cluster, time, logger);
         var connector = new DockerEngineConnector(
-            new DockerExecutorOptions { Endpoint = endpoint, CertificateDirectory = options.CertificateDirectory });
+            new DockerExecutorOptions { Endpoint = endpoint, CertificateDirectory = options.CertificateDirectory }
+        );
         _machine = new EngineMachine(options.CheckInterval, options.RetryDelay);
         _link = new EngineLink(connector, time);
         _engine = new DockerEngine(connector, forwarder, time);
@@ -117,10 +124,12 @@ internal sealed class EngineMember : IAsyncDisposable
 
     /// <summary>Sends a request for a client, with its version and without a time limit.</summary>
     /// <exception cref="EngineApiException">The engine does not respond.</exception>
-    public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) => Client.SendAsync(
-        new EngineCall(method, path) { Content = body is null ? null : EngineCall.CreateJson(body), Version = request.Version },
-        Timeout.InfiniteTimeSpan,
-        request.Aborted);
+    public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) =>
+        Client.SendAsync(
+            new EngineCall(method, path) { Content = body is null ? null : EngineCall.CreateJson(body), Version = request.Version },
+            Timeout.InfiniteTimeSpan,
+            request.Aborted
+        );
 
     /// <summary>Reads the current state of a container.</summary>
     /// <param name="reference">The id, or the name of a container that the cluster does not know yet.</param>
@@ -295,16 +304,17 @@ internal sealed class EngineMember : IAsyncDisposable
     }
 
     // Everything that reads the state afterwards also sees that the containers are not available.
-    private void Fail(Action<EngineMachine> fail) => Change(machine =>
-    {
-        bool wasGone = machine.State == EngineState.Gone;
-        fail(machine);
-        if (!wasGone && machine.State == EngineState.Gone)
+    private void Fail(Action<EngineMachine> fail) =>
+        Change(machine =>
         {
-            _cluster.Change(cluster => cluster.Disconnect(Address));
-            EngineApiLog.EngineGone(_logger, Address, machine.Problem);
-        }
-    });
+            bool wasGone = machine.State == EngineState.Gone;
+            fail(machine);
+            if (!wasGone && machine.State == EngineState.Gone)
+            {
+                _cluster.Change(cluster => cluster.Disconnect(Address));
+                EngineApiLog.EngineGone(_logger, Address, machine.Problem);
+            }
+        });
 
     // Also wakes the loops, because another action can be due.
     private void Change(Action<EngineMachine> change)

@@ -66,7 +66,9 @@ internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan l
     /// <returns>The ids of the containers that changed.</returns>
     /// <exception cref="EngineApiException">The connection ended.</exception>
     public static async IAsyncEnumerable<string> ReadEventsAsync(
-        Stream events, [EnumeratorCancellation] CancellationToken cancellationToken)
+        Stream events,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         using var reader = new StreamReader(events);
         while (await ReadLineAsync(reader, cancellationToken) is { } line)
@@ -105,7 +107,8 @@ internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan l
         try
         {
             IPAddress[] addresses = await Dns.GetHostAddressesAsync(endpoint.DnsSafeHost, cancellationToken);
-            IPAddress? first = Array.Find(addresses, static a => a.AddressFamily == AddressFamily.InterNetwork) ?? addresses.FirstOrDefault();
+            IPAddress? first = Array.Find(addresses, static a => a.AddressFamily == AddressFamily.InterNetwork)
+                ?? addresses.FirstOrDefault();
             return first?.ToString() ?? "";
         }
         catch (SocketException)

@@ -20,8 +20,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>Gets the known engines, ordered by name.</summary>
     public IEnumerable<KnownEngine> Engines => _engines.Values.OrderBy(static e => e.Details.Name, StringComparer.Ordinal);
 
-    public IEnumerable<FoundContainer> Containers => Engines.SelectMany(
-        static engine => engine.Containers.Values.Select(container => Create(engine, container)));
+    public IEnumerable<FoundContainer> Containers =>
+        Engines.SelectMany(static engine => engine.Containers.Values.Select(container => Create(engine, container)));
 
     /// <summary>Adds an engine that is connected now, or updates it.</summary>
     /// <param name="address">The address of the engine.</param>
@@ -36,8 +36,9 @@ internal sealed class EngineTable(ContainerPlacer placer)
             return "the server at this address is not a Docker Engine";
         }
 
-        KnownEngine? other = _engines.Values.FirstOrDefault(
-            e => e.Address != address && (e.Details.Id == details.Id || e.Details.Name == details.Name));
+        KnownEngine? other = _engines.Values.FirstOrDefault(e =>
+            e.Address != address && (e.Details.Id == details.Id || e.Details.Name == details.Name)
+        );
         if (other is not null)
         {
             return other.Details.Id == details.Id
@@ -46,7 +47,9 @@ internal sealed class EngineTable(ContainerPlacer placer)
         }
 
         // Another engine can have started at the address.
-        foreach (string former in _engines.Where(e => e.Value.Address == address && e.Key != details.Id).Select(static e => e.Key).ToArray())
+        foreach (
+            string former in _engines.Where(e => e.Value.Address == address && e.Key != details.Id).Select(static e => e.Key).ToArray()
+        )
         {
             Remove(former);
         }
@@ -131,19 +134,23 @@ internal sealed class EngineTable(ContainerPlacer placer)
     public void ReleaseName(string name) => _reservedNames.Remove(name);
 
     /// <summary>Finds the engines that meet a condition about their labels and properties.</summary>
-    public EngineCondition FindByConstraint(PlacementExpression constraint) => new(
-        $"constraint {constraint}",
-        constraint.IsPreference,
-        SelectEngines(engine => constraint.Matches(engine.Details.GetValues(constraint.Key))));
+    public EngineCondition FindByConstraint(PlacementExpression constraint) =>
+        new(
+            $"constraint {constraint}",
+            constraint.IsPreference,
+            SelectEngines(engine => constraint.Matches(engine.Details.GetValues(constraint.Key)))
+        );
 
     /// <summary>
     /// Finds the engines that meet a condition about their containers. With the key <c>container</c>, the values are names and ids. Each
     /// other key is the name of a label.
     /// </summary>
-    public EngineCondition FindByAffinity(PlacementExpression affinity) => new(
-        $"affinity {affinity}",
-        affinity.IsPreference,
-        SelectEngines(engine => affinity.Matches(engine.Containers.Values.SelectMany(c => GetValues(c, affinity.Key)))));
+    public EngineCondition FindByAffinity(PlacementExpression affinity) =>
+        new(
+            $"affinity {affinity}",
+            affinity.IsPreference,
+            SelectEngines(engine => affinity.Matches(engine.Containers.Values.SelectMany(c => GetValues(c, affinity.Key))))
+        );
 
     /// <summary>Selects an engine for a new container, and reserves the resources of the container there.</summary>
     /// <param name="container">The description of the container. Its id identifies the reservation.</param>
@@ -152,7 +159,10 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <returns>The address of the engine, and the things that placement plugins selected for the container.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
     public (string Address, IReadOnlyList<GenericResource> Claims) Place(
-        ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
+        ClusterTask container,
+        IReadOnlyList<EngineCondition> conditions,
+        DateTimeOffset now
+    )
     {
         PlacementDecision decision = placer.Place(container, conditions, now);
         return (_engines[decision.NodeId].Address, decision.Claims);
@@ -164,7 +174,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>Gets the resources that the containers of an engine reserve.</summary>
     public (long NanoCpus, long MemoryBytes) GetReserved(string engineId) => placer.GetReserved(engineId);
 
-    private static string[] GetValues(ContainerRecord container, string key) => key == "container" ? [container.Name, container.Id]
+    private static string[] GetValues(ContainerRecord container, string key) =>
+        key == "container" ? [container.Name, container.Id]
         : container.Labels.TryGetValue(key, out string? label) ? [label]
         : [];
 

@@ -33,7 +33,8 @@ internal static class NodeFilter
         };
         filters?.Remove(Key);
         string others = filters is { Count: > 0 } ? JsonFields.WriteText(filters) : "";
-        var values = query.Where(static item => item.Key != "filters")
+        var values = query
+            .Where(static item => item.Key != "filters")
             .SelectMany(static item => item.Value.Select(value => KeyValuePair.Create(item.Key, value)));
         values = others.Length > 0 ? values.Append(KeyValuePair.Create("filters", (string?)others)) : values;
         return (engines, QueryString.Create(values), others);

@@ -20,8 +20,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     private bool _isDisposed;
 
     /// <summary>Creates the cluster. Does not connect to the engines yet.</summary>
-    public StandaloneCluster(
-        IOptions<StandaloneSwarmOptions> options, IHttpForwarder forwarder, TimeProvider time, ILoggerFactory loggers)
+    public StandaloneCluster(IOptions<StandaloneSwarmOptions> options, IHttpForwarder forwarder, TimeProvider time, ILoggerFactory loggers)
     {
         _options = options.Value;
         Logger = loggers.CreateLogger("Swarm.EngineApi");
@@ -111,8 +110,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
             throw EngineApiException.Unavailable($"No Docker Engine responds. {string.Join("; ", problems)}");
         }
 
-        return names is not { Count: > 0 } ? ready
-            : [.. ready.Where(m => names.Contains(m.Details!.Name) || names.Contains(m.Details.Id))];
+        return names is not { Count: > 0 } ? ready : [.. ready.Where(m => names.Contains(m.Details!.Name) || names.Contains(m.Details.Id))];
     }
 
     /// <summary>Sends a list request of a client to all engines.</summary>
@@ -124,8 +122,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     {
         (IReadOnlyList<string> names, QueryString query, _) = NodeFilter.Split(request.Http.Request.Query);
         IReadOnlyList<EngineMember> members = GetReady(names);
-        return members.Count == 0 ? []
-            : await SendAllAsync(request, members, EngineCall.Get(path + query), _options.ResponseTimeout);
+        return members.Count == 0 ? [] : await SendAllAsync(request, members, EngineCall.Get(path + query), _options.ResponseTimeout);
     }
 
     /// <summary>Sends a request to several engines at the same time.</summary>
@@ -136,10 +133,15 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     /// <returns>The successful responses with a JSON body.</returns>
     /// <exception cref="EngineApiException">All engines returned an error. The client gets the first one.</exception>
     public static async Task<IReadOnlyList<EngineResult>> SendAllAsync(
-        EngineRequest request, IReadOnlyList<EngineMember> members, EngineCall call, TimeSpan limit)
+        EngineRequest request,
+        IReadOnlyList<EngineMember> members,
+        EngineCall call,
+        TimeSpan limit
+    )
     {
         (EngineResult? Result, EngineApiException? Error)[] all = await Task.WhenAll(
-            members.Select(member => SendAsync(request, member, call, limit)));
+            members.Select(member => SendAsync(request, member, call, limit))
+        );
         EngineResult[] results = [.. all.Select(static a => a.Result).OfType<EngineResult>()];
         return results.Length > 0 ? results : throw all[0].Error!;
     }
@@ -151,7 +153,8 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     public async Task<IReadOnlyList<EngineResult>> FindAllAsync(EngineRequest request, string path)
     {
         (EngineResult? Result, EngineApiException?)[] all = await Task.WhenAll(
-            GetReady().Select(member => SendAsync(request, member, EngineCall.Get(path), _options.ResponseTimeout)));
+            GetReady().Select(member => SendAsync(request, member, EngineCall.Get(path), _options.ResponseTimeout))
+        );
         return [.. all.Select(static a => a.Result).OfType<EngineResult>()];
     }
 
@@ -174,24 +177,32 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Gets the states of all engines.</summary>
-    public IReadOnlyList<EngineStatus> Describe() => [.. Members.Select(member =>
-    {
-        (EngineState state, string problem) = member.Status;
-        return Use(cluster =>
-        {
-            KnownEngine? engine = cluster.Engines.FirstOrDefault(e => e.Address == member.Address);
-            return new EngineStatus(
-                member.Address,
-                state,
-                problem,
-                engine?.Details,
-                [.. engine?.Containers.Values.Select(static c => c.State) ?? []],
-                engine is null ? (0, 0) : cluster.GetReserved(engine.Details.Id));
-        });
-    })];
+    public IReadOnlyList<EngineStatus> Describe() =>
+        [
+            .. Members.Select(member =>
+            {
+                (EngineState state, string problem) = member.Status;
+                return Use(cluster =>
+                {
+                    KnownEngine? engine = cluster.Engines.FirstOrDefault(e => e.Address == member.Address);
+                    return new EngineStatus(
+                        member.Address,
+                        state,
+                        problem,
+                        engine?.Details,
+                        [.. engine?.Containers.Values.Select(static c => c.State) ?? []],
+                        engine is null ? (0, 0) : cluster.GetReserved(engine.Details.Id)
+                    );
+                });
+            }),
+        ];
 
     private static async Task<(EngineResult? Result, EngineApiException? Error)> SendAsync(
-        EngineRequest request, EngineMember member, EngineCall call, TimeSpan limit)
+        EngineRequest request,
+        EngineMember member,
+        EngineCall call,
+        TimeSpan limit
+    )
     {
         EngineReply reply;
         try
@@ -229,4 +240,5 @@ internal sealed record EngineStatus(
     string Problem,
     EngineDetails? Details,
     IReadOnlyList<string> Containers,
-    (long NanoCpus, long MemoryBytes) Reserved);
+    (long NanoCpus, long MemoryBytes) Reserved
+);

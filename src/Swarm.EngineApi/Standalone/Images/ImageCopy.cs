@@ -26,15 +26,20 @@ internal static class ImageCopy
 
         string path = $"/images/{EngineCall.Escape(image)}";
         IReadOnlyList<EngineResult> owners = await cluster.FindAllAsync(request, path + "/json");
-        if (owners.Any(o => o.Member == target)
-            || owners.FirstOrDefault(o => o.Engine.Description.Platform.Equals(target.Details!.Description.Platform)) is not { } source)
+        if (
+            owners.Any(o => o.Member == target)
+            || owners.FirstOrDefault(o => o.Engine.Description.Platform.Equals(target.Details!.Description.Platform)) is not { } source
+        )
         {
             return false;
         }
 
         EngineApiLog.CopyImage(cluster.Logger, image, source.Engine.Name, target.Details!.Name);
         using HttpResponseMessage file = await source.Member.Client.OpenAsync(
-            EngineCall.Get(path + "/get"), Timeout.InfiniteTimeSpan, request.Aborted);
+            EngineCall.Get(path + "/get"),
+            Timeout.InfiniteTimeSpan,
+            request.Aborted
+        );
         if (!file.IsSuccessStatusCode)
         {
             return false;
@@ -43,7 +48,10 @@ internal static class ImageCopy
         var content = new StreamContent(await file.Content.ReadAsStreamAsync(request.Aborted));
         content.Headers.ContentType = new MediaTypeHeaderValue("application/x-tar");
         EngineReply reply = await target.Client.SendAsync(
-            new EngineCall(HttpMethod.Post, "/images/load?quiet=1") { Content = content }, Timeout.InfiniteTimeSpan, request.Aborted);
+            new EngineCall(HttpMethod.Post, "/images/load?quiet=1") { Content = content },
+            Timeout.InfiniteTimeSpan,
+            request.Aborted
+        );
         return reply.IsSuccess;
     }
 }

@@ -25,7 +25,8 @@ internal static class ImagePull
             RegistryCredentials = request.Http.Request.Headers["X-Registry-Auth"].ToString(),
         };
         (PullProgress Progress, EngineApiException? Error)[] pulls = await Task.WhenAll(
-            cluster.GetReady().Select(member => PullAsync(member, call, output, request.Aborted)));
+            cluster.GetReady().Select(member => PullAsync(member, call, output, request.Aborted))
+        );
         if (!request.Http.Response.HasStarted && Array.Find(pulls, static p => p.Error is not null).Error is { } first)
         {
             // No engine has started to pull, so the client can get an ordinary error response.
@@ -43,12 +44,22 @@ internal static class ImagePull
         if (pulls.All(static p => p.Progress.Error.Length > 0))
         {
             string error = pulls[0].Progress.Error;
-            await output.WriteAsync(new JsonObject { ["errorDetail"] = new JsonObject { ["message"] = error }, ["error"] = error });
+            await output.WriteAsync(
+                new JsonObject
+                {
+                    ["errorDetail"] = new JsonObject { ["message"] = error },
+                    ["error"] = error,
+                }
+            );
         }
     }
 
     private static async Task<(PullProgress Progress, EngineApiException? Error)> PullAsync(
-        EngineMember member, EngineCall call, Output output, CancellationToken cancellationToken)
+        EngineMember member,
+        EngineCall call,
+        Output output,
+        CancellationToken cancellationToken
+    )
     {
         var progress = new PullProgress(member.Details!);
         try

@@ -20,9 +20,9 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
         routes.Post(Start + "create", static (r, request) => r.CreateAsync(request));
         routes.Post(Start + "load", static (r, request) => r.ForwardToFirstAsync(request, "load"));
         routes.Get(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
-        routes.Post(
-            Start + StandaloneRequests.AnyPath,
-            static (r, request) => request.SplitPath().Action == "tag" ? r.TagAsync(request) : r.ForwardAsync(request));
+        routes.Post(Start + StandaloneRequests.AnyPath, static (r, request) =>
+            request.SplitPath().Action == "tag" ? r.TagAsync(request) : r.ForwardAsync(request)
+        );
         routes.Delete(Start + StandaloneRequests.AnyPath, static (r, request) => r.RemoveAsync(request));
     }
 
@@ -56,8 +56,11 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
             owners = owners.Intersect(some).ToArray();
             if (!owners.Any())
             {
-                throw some.Length == 0 ? Missing(image) : EngineApiException.BadRequest(
-                    $"no Docker Engine has all of these images: {string.Join(", ", images)}. Save them one after the other.");
+                throw some.Length == 0
+                    ? Missing(image)
+                    : EngineApiException.BadRequest(
+                        $"no Docker Engine has all of these images: {string.Join(", ", images)}. Save them one after the other."
+                    );
             }
         }
 

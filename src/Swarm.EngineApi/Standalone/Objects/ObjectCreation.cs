@@ -60,19 +60,22 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
     {
         JsonObject host = driverType == "Volume" ? new JsonObject { ["VolumeDriver"] = json.GetText("Driver") } : new JsonObject();
         ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), json, host);
-        return cluster.GetMember(cluster.Use(state =>
-        {
-            string address = state.Place(task, conditions, cluster.Time.GetUtcNow()).Address;
-            state.ReleaseResources(task.Id);
-            return address;
-        }));
+        return cluster.GetMember(
+            cluster.Use(state =>
+            {
+                string address = state.Place(task, conditions, cluster.Time.GetUtcNow()).Address;
+                state.ReleaseResources(task.Id);
+                return address;
+            })
+        );
     }
 
     private async Task<EngineCondition> FindProjectAsync(EngineRequest request, string project)
     {
         IReadOnlyList<EngineResult> networks = await cluster.FindAllAsync(request, "/networks");
         IReadOnlyList<EngineResult> volumes = await cluster.FindAllAsync(request, "/volumes");
-        IEnumerable<EngineResult> used = networks.Where(n => n.Json.AsItems().Any(item => BelongsTo(item, project)))
+        IEnumerable<EngineResult> used = networks
+            .Where(n => n.Json.AsItems().Any(item => BelongsTo(item, project)))
             .Concat(volumes.Where(v => v.Json.GetItems("Volumes").Any(item => BelongsTo(item, project))));
         return new EngineCondition("other networks and volumes", IsPreference: true, used.Select(static r => r.Engine.Id).ToHashSet());
     }

@@ -15,9 +15,12 @@ internal static class ObjectList
     public static JsonArray Merge(IEnumerable<(EngineDetails Engine, IEnumerable<JsonNode?> Items)> lists)
     {
         var shared = new HashSet<string>(StringComparer.Ordinal);
-        (EngineDetails Engine, JsonObject Item)[] all = [.. lists
-            .SelectMany(static list => list.Items.OfType<JsonObject>().Select(item => (list.Engine, Item: item)))
-            .Where(o => !IsShared(o.Item) || shared.Add(o.Item.GetText("Name")))];
+        (EngineDetails Engine, JsonObject Item)[] all =
+        [
+            .. lists
+                .SelectMany(static list => list.Items.OfType<JsonObject>().Select(item => (list.Engine, Item: item)))
+                .Where(o => !IsShared(o.Item) || shared.Add(o.Item.GetText("Name"))),
+        ];
         foreach (var group in all.GroupBy(static o => o.Item.GetText("Name")).Where(static g => g.Count() > 1).ToArray())
         {
             foreach ((EngineDetails engine, JsonObject item) in group)

@@ -66,7 +66,8 @@ internal sealed class StandaloneNetworkRoutes(StandaloneCluster cluster, ObjectC
         {
             throw EngineApiException.BadRequest(
                 $"the network {name} is on {other.Engine.Name}, but the container {found.FullName} is on another engine. "
-                    + "A network connects only containers of its engine.");
+                    + "A network connects only containers of its engine."
+            );
         }
 
         await reply.SendToAsync(request);

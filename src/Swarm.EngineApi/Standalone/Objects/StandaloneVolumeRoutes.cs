@@ -25,11 +25,13 @@ internal sealed class StandaloneVolumeRoutes(StandaloneCluster cluster, ObjectCr
     private async Task ListAsync(EngineRequest request)
     {
         IReadOnlyList<EngineResult> lists = await cluster.GetAllAsync(request, "/volumes");
-        await request.WriteJsonAsync(new JsonObject
-        {
-            ["Volumes"] = ObjectList.Merge(lists.Select(static l => (l.Engine, l.Json.GetItems("Volumes")))),
-            ["Warnings"] = lists.SelectMany(static l => l.Json.GetItems("Warnings")).ToJson(),
-        });
+        await request.WriteJsonAsync(
+            new JsonObject
+            {
+                ["Volumes"] = ObjectList.Merge(lists.Select(static l => (l.Engine, l.Json.GetItems("Volumes")))),
+                ["Warnings"] = lists.SelectMany(static l => l.Json.GetItems("Warnings")).ToJson(),
+            }
+        );
     }
 
     // As on one engine, a second request for the same name returns the existing volume.
@@ -49,7 +51,11 @@ internal sealed class StandaloneVolumeRoutes(StandaloneCluster cluster, ObjectCr
     {
         string reference = request.GetReference();
         EngineResult volume = await cluster.FindObjectAsync(
-            request, Start, reference, EngineApiException.NotFound($"get {reference}: no such volume"));
+            request,
+            Start,
+            reference,
+            EngineApiException.NotFound($"get {reference}: no such volume")
+        );
         await volume.Member.ForwardAsync(request, Start + volume.Json.GetText("Name"));
     }
 }

@@ -16,17 +16,19 @@ internal static class ClusterVersion
         return new JsonObject
         {
             ["Platform"] = new JsonObject { ["Name"] = "Docker Engines without Swarm mode" },
-            ["Components"] = known.Select(static engine => new JsonObject
-            {
-                ["Name"] = engine.Name,
-                ["Version"] = engine.Version,
-                ["Details"] = new JsonObject
+            ["Components"] = known
+                .Select(static engine => new JsonObject
                 {
-                    ["Arch"] = engine.Description.Platform.Architecture,
-                    ["KernelVersion"] = engine.Kernel,
-                    ["Os"] = engine.Description.Platform.Os,
-                },
-            }).ToJson(),
+                    ["Name"] = engine.Name,
+                    ["Version"] = engine.Version,
+                    ["Details"] = new JsonObject
+                    {
+                        ["Arch"] = engine.Description.Platform.Architecture,
+                        ["KernelVersion"] = engine.Kernel,
+                        ["Os"] = engine.Description.Platform.Os,
+                    },
+                })
+                .ToJson(),
             ["Version"] = EngineEndpoint.EngineVersion,
             ["ApiVersion"] = ApiVersion.Newest.ToString(),
             ["MinAPIVersion"] = ApiVersion.Oldest.ToString(),

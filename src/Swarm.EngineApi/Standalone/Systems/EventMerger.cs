@@ -24,12 +24,14 @@ internal static class EventMerger
 
         // The streams are open before the response starts, so the client misses no later event.
         IEnumerable<EngineMember> members = names.Count > 0 ? cluster.GetReady(names) : cluster.Members;
-        EngineStream[] streams = await Task.WhenAll(members.Select(async member =>
-        {
-            var events = new EngineEventReader(member.Engine, request.Version, filters, cluster.Time);
-            bool isReady = member.Status.State == EngineState.Ready;
-            return new EngineStream(member, events, isReady ? await events.OpenAsync(since, until, stop.Token) : null);
-        }));
+        EngineStream[] streams = await Task.WhenAll(
+            members.Select(async member =>
+            {
+                var events = new EngineEventReader(member.Engine, request.Version, filters, cluster.Time);
+                bool isReady = member.Status.State == EngineState.Ready;
+                return new EngineStream(member, events, isReady ? await events.OpenAsync(since, until, stop.Token) : null);
+            })
+        );
         long start = since ?? UnixTime.GetNow(cluster.Time);
         var all = Channel.CreateBounded<ReadOnlyMemory<byte>>(MaxPendingEvents);
         Task reading = ReadAllAsync(streams, start, until, all.Writer, stop.Token);
@@ -50,7 +52,12 @@ internal static class EventMerger
     }
 
     private static async Task ReadAllAsync(
-        EngineStream[] streams, long since, long? until, ChannelWriter<ReadOnlyMemory<byte>> all, CancellationToken stop)
+        EngineStream[] streams,
+        long since,
+        long? until,
+        ChannelWriter<ReadOnlyMemory<byte>> all,
+        CancellationToken stop
+    )
     {
         try
         {
@@ -64,7 +71,12 @@ internal static class EventMerger
 
     // An engine ends a stream with an end itself.
     private static async Task ReadAsync(
-        EngineStream stream, long since, long? until, ChannelWriter<ReadOnlyMemory<byte>> all, CancellationToken stop)
+        EngineStream stream,
+        long since,
+        long? until,
+        ChannelWriter<ReadOnlyMemory<byte>> all,
+        CancellationToken stop
+    )
     {
         IAsyncEnumerable<EngineEvent> events = until is null
             ? stream.Events.FollowAsync(stream.First, since, until, stop)

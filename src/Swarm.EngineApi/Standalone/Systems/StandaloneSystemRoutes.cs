@@ -27,9 +27,9 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
         routes.Get("/version", static (r, request) => r.GetVersionAsync(request));
         routes.Get("/system/df", static (r, request) => r.SumAsync(request, HttpMethod.Get, "/system/df"));
         routes.Get("/events", static (r, request) => r.ReadEventsAsync(request));
-        routes.Get(
-            "/distribution/" + StandaloneRequests.AnyPath,
-            static (r, request) => r.ForwardToFirstAsync(request, "/distribution/" + request.GetReference()));
+        routes.Get("/distribution/" + StandaloneRequests.AnyPath, static (r, request) =>
+            r.ForwardToFirstAsync(request, "/distribution/" + request.GetReference())
+        );
         foreach (string path in FirstEngine)
         {
             routes.Post(path, (r, request) => r.ForwardToFirstAsync(request, path));
@@ -41,10 +41,14 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
         }
 
         // Clients that try several kinds of objects continue after an error with "not supported".
-        routes.Other(static (_, request) => throw new EngineApiException(
-            StatusCodes.Status501NotImplemented,
-            $"{request.Http.Request.Method} {request.Http.Request.Path} is not supported: this is a cluster of Docker Engines without Swarm "
-                + "mode. For services, start swarmd without --standalone."));
+        routes.Other(
+            static (_, request) =>
+                throw new EngineApiException(
+                    StatusCodes.Status501NotImplemented,
+                    $"{request.Http.Request.Method} {request.Http.Request.Path} is not supported: this is a cluster of Docker Engines without Swarm "
+                        + "mode. For services, start swarmd without --standalone."
+                )
+        );
     }
 
     private Task GetVersionAsync(EngineRequest request) => request.WriteJsonAsync(ClusterVersion.Create(cluster.Describe()));
@@ -57,7 +61,12 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
     private async Task SumAsync(EngineRequest request, HttpMethod method, string path)
     {
         var call = new EngineCall(method, path + request.Http.Request.QueryString);
-        IReadOnlyList<EngineResult> results = await StandaloneCluster.SendAllAsync(request, cluster.GetReady(), call, Timeout.InfiniteTimeSpan);
+        IReadOnlyList<EngineResult> results = await StandaloneCluster.SendAllAsync(
+            request,
+            cluster.GetReady(),
+            call,
+            Timeout.InfiniteTimeSpan
+        );
         await request.WriteJsonAsync(ClusterUsage.Merge(results.Select(static r => (r.Engine, r.Json))));
     }
 
@@ -67,8 +76,9 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
         IReadOnlyList<EngineResult> infos = cluster.Members.Any(static m => m.Status.State == EngineState.Ready)
             ? await cluster.FindAllAsync(request, "/info")
             : [];
-        await request.WriteJsonAsync(ClusterInfo.Merge(
-            Environment.MachineName, cluster.Strategy, [.. infos.Select(static i => i.Json)], cluster.Describe()));
+        await request.WriteJsonAsync(
+            ClusterInfo.Merge(Environment.MachineName, cluster.Strategy, [.. infos.Select(static i => i.Json)], cluster.Describe())
+        );
     }
 }
 
@@ -86,7 +96,11 @@ internal static class ClusterInfo
     /// <param name="infos">The responses. Fields that have no sum have the value of the first engine.</param>
     /// <param name="engines">The states of all engines.</param>
     public static JsonObject Merge(
-        string name, PlacementStrategy strategy, IReadOnlyList<JsonNode> infos, IReadOnlyList<EngineStatus> engines)
+        string name,
+        PlacementStrategy strategy,
+        IReadOnlyList<JsonNode> infos,
+        IReadOnlyList<EngineStatus> engines
+    )
     {
         JsonObject info = infos is [JsonObject first, ..] ? (JsonObject)first.DeepClone() : new JsonObject();
         info["Name"] = name;
@@ -105,10 +119,14 @@ internal static class ClusterInfo
         info["Driver"] = "";
         info["DriverStatus"] = null;
         info["Labels"] = new JsonArray();
-        info["Swarm"] = new JsonObject { ["NodeID"] = "", ["LocalNodeState"] = "inactive", ["ControlAvailable"] = false, ["Error"] = "" };
-        info["SystemStatus"] = Describe(strategy, engines)
-            .Select(static line => new JsonArray([line.Name, line.Value]))
-            .ToJson();
+        info["Swarm"] = new JsonObject
+        {
+            ["NodeID"] = "",
+            ["LocalNodeState"] = "inactive",
+            ["ControlAvailable"] = false,
+            ["Error"] = "",
+        };
+        info["SystemStatus"] = Describe(strategy, engines).Select(static line => new JsonArray([line.Name, line.Value])).ToJson();
         return info;
     }
 
@@ -121,12 +139,15 @@ internal static class ClusterInfo
         {
             yield return ($" {engine.Details?.Name ?? "(unknown)"}", engine.Address);
             yield return ("  └ ID", engine.Details?.Id ?? "");
-            yield return ("  └ Status", engine.State switch
-            {
-                EngineState.Ready => "Healthy",
-                EngineState.Gone => "Unhealthy",
-                _ => "Pending",
-            });
+            yield return (
+                "  └ Status",
+                engine.State switch
+                {
+                    EngineState.Ready => "Healthy",
+                    EngineState.Gone => "Unhealthy",
+                    _ => "Pending",
+                }
+            );
             if (engine.Problem.Length > 0)
             {
                 yield return ("  └ Error", engine.Problem);
@@ -140,9 +161,12 @@ internal static class ClusterInfo
             string all = Format(engine.Containers.Count);
             int running = Count(engine.Containers, "running");
             int paused = Count(engine.Containers, "paused");
-            yield return ("  └ Containers", engine.State == EngineState.Ready
-                ? $"{all} ({running} Running, {paused} Paused, {engine.Containers.Count - running - paused} Stopped)"
-                : all);
+            yield return (
+                "  └ Containers",
+                engine.State == EngineState.Ready
+                    ? $"{all} ({running} Running, {paused} Paused, {engine.Containers.Count - running - paused} Stopped)"
+                    : all
+            );
             Resources resources = details.Description.Resources;
             yield return ("  └ Reserved CPUs", $"{FormatCpus(engine.Reserved.NanoCpus)} / {FormatCpus(resources.NanoCpus)}");
             yield return ("  └ Reserved Memory", $"{FormatSize(engine.Reserved.MemoryBytes)} / {FormatSize(resources.MemoryBytes)}");
@@ -151,12 +175,16 @@ internal static class ClusterInfo
         }
     }
 
-    private static IEnumerable<string> GetLabels(EngineDetails engine) => engine.Description.Engine.Labels
-        .Select(static label => $"{label.Key}={label.Value}")
-        .Concat([
-            $"kernelversion={engine.Kernel}", $"operatingsystem={engine.OperatingSystem}", $"ostype={engine.Description.Platform.Os}",
-            $"storagedriver={engine.StorageDriver}"])
-        .Order(StringComparer.Ordinal);
+    private static IEnumerable<string> GetLabels(EngineDetails engine) =>
+        engine
+            .Description.Engine.Labels.Select(static label => $"{label.Key}={label.Value}")
+            .Concat([
+                $"kernelversion={engine.Kernel}",
+                $"operatingsystem={engine.OperatingSystem}",
+                $"ostype={engine.Description.Platform.Os}",
+                $"storagedriver={engine.StorageDriver}",
+            ])
+            .Order(StringComparer.Ordinal);
 
     private static int Count(IEnumerable<string> containers, string state) => containers.Count(c => c == state);
 
@@ -202,24 +230,32 @@ internal static class ClusterUsage
         return all ?? new JsonObject();
     }
 
-    private static JsonNode? Add(JsonNode? left, JsonNode? right) => (left, right) switch
-    {
-        (JsonArray or null, JsonArray or null) => left is null && right is null ? null : left.AsItems().Concat(right.AsItems()).ToJson(),
-        (JsonObject first, JsonObject second) => AddFields(first, second),
-        (JsonValue first, JsonValue second) when first.TryGetValue(out long number) && second.TryGetValue(out long more) => number + more,
-        _ => left?.DeepClone(),
-    };
+    private static JsonNode? Add(JsonNode? left, JsonNode? right) =>
+        (left, right) switch
+        {
+            (JsonArray or null, JsonArray or null) => left is null && right is null
+                ? null
+                : left.AsItems().Concat(right.AsItems()).ToJson(),
+            (JsonObject first, JsonObject second) => AddFields(first, second),
+            (JsonValue first, JsonValue second) when first.TryGetValue(out long number) && second.TryGetValue(out long more) => number
+                + more,
+            _ => left?.DeepClone(),
+        };
 
-    private static JsonObject AddFields(JsonObject first, JsonObject second) => new(first
-        .Select(static field => field.Key)
-        .Union(second.Select(static field => field.Key))
-        .Select(name => KeyValuePair.Create(name, Add(first[name], second[name]))));
+    private static JsonObject AddFields(JsonObject first, JsonObject second) =>
+        new(
+            first
+                .Select(static field => field.Key)
+                .Union(second.Select(static field => field.Key))
+                .Select(name => KeyValuePair.Create(name, Add(first[name], second[name])))
+        );
 
     private static void AddNames(JsonNode result, EngineDetails engine)
     {
         foreach (JsonObject container in result.GetItems("Containers").OfType<JsonObject>())
         {
-            container["Names"] = container.GetItems("Names")
+            container["Names"] = container
+                .GetItems("Names")
                 .Select(name => (JsonNode?)ContainerList.AddEngine(name.AsText(), engine))
                 .ToJson();
         }

@@ -41,7 +41,8 @@ public sealed class AnonymousCallerLimits
         {
             throw new ArgumentException(
                 $"{nameof(AnonymousCallerLimits)}: {nameof(MaxRequestSize)} must be at least 1024, "
-                + $"{nameof(MinRequestRate)} greater than 0, and the other limits at least 1.");
+                    + $"{nameof(MinRequestRate)} greater than 0, and the other limits at least 1."
+            );
         }
 
         if (CallTimeout < TimeSpan.FromMilliseconds(1) || CallTimeout > TimeSpan.FromDays(1))

@@ -54,8 +54,13 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
             if (Interlocked.Increment(ref calls.Open) > limits.MaxCallsPerConnection)
             {
                 OnRejected(calls);
-                Reject(context, new Status(StatusCode.ResourceExhausted,
-                    $"a caller without a certificate can have {limits.MaxCallsPerConnection} open calls. Wait for their responses."));
+                Reject(
+                    context,
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"a caller without a certificate can have {limits.MaxCallsPerConnection} open calls. Wait for their responses."
+                    )
+                );
                 return;
             }
 
@@ -63,15 +68,22 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
             if (await ReadMessageSizeAsync(context) is { } size && size > limits.MaxRequestSize)
             {
                 OnRejected(calls);
-                Reject(context, new Status(StatusCode.ResourceExhausted,
-                    $"the request has {size} bytes. Without a certificate, the maximum is {limits.MaxRequestSize}."));
+                Reject(
+                    context,
+                    new Status(
+                        StatusCode.ResourceExhausted,
+                        $"the request has {size} bytes. Without a certificate, the maximum is {limits.MaxRequestSize}."
+                    )
+                );
                 return;
             }
 
             if (ReadTimeout(context.Request.Headers[TimeoutHeader]) is not { } timeout || timeout > limits.CallTimeout)
             {
                 context.Request.Headers[TimeoutHeader] = string.Create(
-                    CultureInfo.InvariantCulture, $"{(long)limits.CallTimeout.TotalMilliseconds}m");
+                    CultureInfo.InvariantCulture,
+                    $"{(long)limits.CallTimeout.TotalMilliseconds}m"
+                );
             }
 
             await next(context);
@@ -86,8 +98,10 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
     /// <returns>Null if the value has another format.</returns>
     public static TimeSpan? ReadTimeout(string? value)
     {
-        if (value is not { Length: >= 2 and <= 9 }
-            || !uint.TryParse(value.AsSpan(..^1), NumberStyles.None, CultureInfo.InvariantCulture, out uint n))
+        if (
+            value is not { Length: >= 2 and <= 9 }
+            || !uint.TryParse(value.AsSpan(..^1), NumberStyles.None, CultureInfo.InvariantCulture, out uint n)
+        )
         {
             return null;
         }

@@ -45,7 +45,8 @@ internal sealed class ControlSocketLock : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             acquired?.Dispose();
-            string reason = e is DirectoryNotFoundException ? $"its directory does not exist. Create the directory or set another {setting}."
+            string reason =
+                e is DirectoryNotFoundException ? $"its directory does not exist. Create the directory or set another {setting}."
                 : e is UnauthorizedAccessException ? $"permission denied. Set another {setting}, or run as a user with this permission."
                 : e.Message.TrimEnd('.');
             throw Rejected(path, $"cannot be created: {reason}", e);

@@ -22,14 +22,25 @@ internal static class GrpcMetrics
 
     private static readonly Meter Meter = new(SwarmTelemetry.SwarmKit);
 
-    private static readonly Counter<long> Started =
-        Meter.CreateCounter<long>("grpc_server_started_total", null, "Calls that the server started");
+    private static readonly Counter<long> Started = Meter.CreateCounter<long>(
+        "grpc_server_started_total",
+        null,
+        "Calls that the server started"
+    );
 
-    private static readonly Counter<long> Handled =
-        Meter.CreateCounter<long>("grpc_server_handled_total", null, "Calls that the server completed, by their result");
+    private static readonly Counter<long> Handled = Meter.CreateCounter<long>(
+        "grpc_server_handled_total",
+        null,
+        "Calls that the server completed, by their result"
+    );
 
     private static readonly Histogram<double> Handling = Meter.CreateHistogram(
-        "grpc_server_handling_seconds", "s", "Time from the start to the end of a call", null, Durations);
+        "grpc_server_handling_seconds",
+        "s",
+        "Time from the start to the end of a call",
+        null,
+        Durations
+    );
 
     public static Task InvokeAsync(HttpContext context, RequestDelegate next) =>
         (Started.Enabled || Handled.Enabled || Handling.Enabled)
@@ -58,13 +69,14 @@ internal static class GrpcMetrics
         }
     }
 
-    private static string GetType(MethodType type) => type switch
-    {
-        MethodType.Unary => "unary",
-        MethodType.ClientStreaming => "client_stream",
-        MethodType.ServerStreaming => "server_stream",
-        _ => "bidi_stream",
-    };
+    private static string GetType(MethodType type) =>
+        type switch
+        {
+            MethodType.Unary => "unary",
+            MethodType.ClientStreaming => "client_stream",
+            MethodType.ServerStreaming => "server_stream",
+            _ => "bidi_stream",
+        };
 
     // Go writes this word with one l.
     private static string GetCode(StatusCode code) => code == StatusCode.Cancelled ? "Canceled" : code.ToString();
@@ -111,7 +123,10 @@ internal static class RpcServerMeter
     private static readonly Meter Meter = new(SwarmTelemetry.RpcServer);
 
     private static readonly Counter<long> Rejected = Meter.CreateCounter<long>(
-        "swarm.rpc.connections.rejected", "{connection}", "Connections that the server closed because of their certificate or a limit");
+        "swarm.rpc.connections.rejected",
+        "{connection}",
+        "Connections that the server closed because of their certificate or a limit"
+    );
 
     /// <summary>Counts a connection with a certificate that is not valid.</summary>
     public static void CertificateRejected() => Rejected.Add(1, new KeyValuePair<string, object?>("reason", "certificate"));

@@ -35,15 +35,18 @@ internal static class KestrelListener
         Action<ListenOptions> secure,
         Func<EndPoint, Socket>? bind,
         CallGate? gate,
-        ILoggerFactory loggers)
+        ILoggerFactory loggers
+    )
     {
         // Use an empty builder, so that this server reads no configuration from the environment or from files.
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions
-        {
-            ApplicationName = typeof(KestrelListener).Assembly.GetName().Name,
-            ContentRootPath = AppContext.BaseDirectory,
-            EnvironmentName = Environments.Production,
-        });
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(
+            new WebApplicationOptions
+            {
+                ApplicationName = typeof(KestrelListener).Assembly.GetName().Name,
+                ContentRootPath = AppContext.BaseDirectory,
+                EnvironmentName = Environments.Production,
+            }
+        );
         builder.Services.AddSingleton<ILoggerFactory>(new ServerLoggerFactory(loggers));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = options.StopGracePeriod);
@@ -53,15 +56,18 @@ internal static class KestrelListener
             grpc.MaxSendMessageSize = RpcClientOptions.MaxReceiveSize;
             grpc.EnableDetailedErrors = false;
         });
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
-        {
-            SetLimits(kestrel, options, hasAnonymousCallers: gate is not null);
-            kestrel.Listen(endPoint, listen =>
+        builder
+            .WebHost.UseKestrelCore()
+            .UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel =>
             {
-                listen.Protocols = HttpProtocols.Http2;
-                secure(listen);
+                SetLimits(kestrel, options, hasAnonymousCallers: gate is not null);
+                kestrel.Listen(endPoint, listen =>
+                {
+                    listen.Protocols = HttpProtocols.Http2;
+                    secure(listen);
+                });
             });
-        });
         builder.Services.Configure<SocketTransportOptions>(static o => o.MaxReadBufferSize = ReadBufferSize);
         if (bind is not null)
         {
@@ -96,8 +102,8 @@ internal static class KestrelListener
         KestrelServerLimits limits = kestrel.Limits;
 
         // RpcServer closes connections that are not yet or never authenticated before they can use up the share of the nodes.
-        limits.MaxConcurrentConnections = options.MaxConnections
-            + (hasAnonymousCallers ? options.MaxHandshakes + options.AnonymousCallers.MaxConnections : 0);
+        limits.MaxConcurrentConnections =
+            options.MaxConnections + (hasAnonymousCallers ? options.MaxHandshakes + options.AnonymousCallers.MaxConnections : 0);
         limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
 
         // The server buffers this much for each connection before a method reads it. Callers without a certificate can use it up, and the
@@ -142,8 +148,11 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
     // If any level of this category is enabled, ASP.NET Core keeps an activity and a log scope for each call. Its errors are about the start.
     private const string CallCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
 
-    public ILogger CreateLogger(string categoryName) => new ServerLogger(
-        inner.CreateLogger(categoryName), categoryName is StartCategory or CallCategory ? LogLevel.Critical : LogLevel.Information);
+    public ILogger CreateLogger(string categoryName) =>
+        new ServerLogger(
+            inner.CreateLogger(categoryName),
+            categoryName is StartCategory or CallCategory ? LogLevel.Critical : LogLevel.Information
+        );
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
@@ -161,8 +170,12 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
         public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(Lowered(logLevel));
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            inner.Log(Lowered(logLevel), eventId, state, exception, formatter);
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => inner.Log(Lowered(logLevel), eventId, state, exception, formatter);
 
         private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
     }
@@ -179,14 +192,19 @@ internal static class CallActivity
 
     public static Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        if (!Activities.HasListeners() || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary)
+        if (
+            !Activities.HasListeners()
+            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary
+        )
         {
             return next(context);
         }
 
         string path = context.Request.Path.Value ?? "";
         ActivityContext caller = FindCaller(context.Request.Headers);
-        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal) ? next(context) : TraceAsync(context, next, path, caller);
+        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal)
+            ? next(context)
+            : TraceAsync(context, next, path, caller);
     }
 
     private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)

@@ -86,8 +86,10 @@ public sealed class RpcServer : IAsyncDisposable
     {
         if (_credentials.Current is null)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
-                "the server needs the certificate of the node. Join or create a cluster first.");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the server needs the certificate of the node. Join or create a cluster first."
+            );
         }
 
         OnReplaced(this, EventArgs.Empty);
@@ -151,8 +153,14 @@ public sealed class RpcServer : IAsyncDisposable
         }
 
         var listener = KestrelListener.Build(
-            _options, AddInterceptors(_options.RemoteServices, RemotePeer), endPoint, Secure, null,
-            new CallGate(_authorizer, _options.AnonymousCallers), _loggers);
+            _options,
+            AddInterceptors(_options.RemoteServices, RemotePeer),
+            endPoint,
+            Secure,
+            null,
+            new CallGate(_authorizer, _options.AnonymousCallers),
+            _loggers
+        );
         _listeners.Add(listener);
         await StartAsync(listener, $"cannot start the remote API on {endPoint}", _options.RemoteAddressSetting, cancellationToken);
         RemoteEndPoint = new IPEndPoint(endPoint.Address, new Uri(listener.Urls.First()).Port);
@@ -175,7 +183,8 @@ public sealed class RpcServer : IAsyncDisposable
             },
             PrivateSocket.Bind,
             gate: null,
-            _loggers);
+            _loggers
+        );
         _listeners.Add(listener);
         await StartAsync(listener, $"cannot create the control socket {path}", _options.ControlSocketPathSetting, cancellationToken);
         RpcLog.ControlListens(_logger, path);
@@ -189,8 +198,9 @@ public sealed class RpcServer : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or AddressInUseException or UnauthorizedAccessException)
         {
-            SocketError? code = (e as SocketException ?? e.InnerException as SocketException
-                ?? e.InnerException?.InnerException as SocketException)?.SocketErrorCode;
+            SocketError? code = (
+                e as SocketException ?? e.InnerException as SocketException ?? e.InnerException?.InnerException as SocketException
+            )?.SocketErrorCode;
             string reason = code switch
             {
                 SocketError.AddressAlreadyInUse => $"address already in use. Stop the program that uses it, or set another {setting}.",
@@ -203,7 +213,9 @@ public sealed class RpcServer : IAsyncDisposable
     }
 
     private List<ServerServiceDefinition> AddInterceptors(
-        IReadOnlyList<ServerServiceDefinition> services, Func<ServerCallContext, PeerIdentity> peer)
+        IReadOnlyList<ServerServiceDefinition> services,
+        Func<ServerCallContext, PeerIdentity> peer
+    )
     {
         Interceptor[] interceptors =
         [
@@ -213,27 +225,32 @@ public sealed class RpcServer : IAsyncDisposable
         return [.. services.Select(s => s.With(interceptors))];
     }
 
-    private TlsHandshakeCallbackOptions Handshake(bool askClient) => new()
-    {
-        HandshakeTimeout = _options.HandshakeTimeout,
-        OnConnection = _ =>
+    private TlsHandshakeCallbackOptions Handshake(bool askClient) =>
+        new()
         {
-            TlsMaterial own = TlsMaterial.Of(_credentials.Current!);
-            return ValueTask.FromResult(new SslServerAuthenticationOptions
+            HandshakeTimeout = _options.HandshakeTimeout,
+            OnConnection = _ =>
             {
-                ServerCertificateContext = own.Context,
-                EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
-                ApplicationProtocols = [SslApplicationProtocol.Http2],
+                TlsMaterial own = TlsMaterial.Of(_credentials.Current!);
+                return ValueTask.FromResult(
+                    new SslServerAuthenticationOptions
+                    {
+                        ServerCertificateContext = own.Context,
+                        EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+                        ApplicationProtocols = [SslApplicationProtocol.Http2],
 
-                // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip
-                // the validation.
-                ClientCertificateRequired = askClient,
-                AllowTlsResume = false,
-                CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
-                RemoteCertificateValidationCallback = askClient ? (_, certificate, chain, _) => IsTrusted(own, certificate, chain) : null,
-            });
-        },
-    };
+                        // A certificate is optional, because a joining node has none yet. TLS session resumption is disabled because it would skip
+                        // the validation.
+                        ClientCertificateRequired = askClient,
+                        AllowTlsResume = false,
+                        CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
+                        RemoteCertificateValidationCallback = askClient
+                            ? (_, certificate, chain, _) => IsTrusted(own, certificate, chain)
+                            : null,
+                    }
+                );
+            },
+        };
 
     private bool IsTrusted(TlsMaterial own, X509Certificate? certificate, X509Chain? chain)
     {
@@ -260,70 +277,77 @@ public sealed class RpcServer : IAsyncDisposable
     // A node that was off for a long time may have missed a change of the root certificate, or its certificate has expired. Clients do not
     // renew their certificates after such a change. Both must have exactly the certificate that the cluster issued to them. So the key of a
     // former root is not sufficient.
-    private bool IsLastCertificate(X509Certificate certificate) => certificate is X509Certificate2 sent
-        && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
+    private bool IsLastCertificate(X509Certificate certificate) =>
+        certificate is X509Certificate2 sent && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
 
     private static ByteString ToPem(X509Certificate2 certificate) => ByteString.CopyFromUtf8(certificate.ExportCertificatePem());
 
     // SwarmKit's nodes do not negotiate a protocol after their certificate was renewed. They still use HTTP/2, and this server supports no
     // other protocol.
-    private static ConnectionDelegate AssumeHttp2(ConnectionDelegate next) => connection =>
-    {
-        if (connection.Features.Get<ITlsApplicationProtocolFeature>() is { ApplicationProtocol.IsEmpty: true })
+    private static ConnectionDelegate AssumeHttp2(ConnectionDelegate next) =>
+        connection =>
         {
-            connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Assumed.Instance);
-        }
+            if (connection.Features.Get<ITlsApplicationProtocolFeature>() is { ApplicationProtocol.IsEmpty: true })
+            {
+                connection.Features.Set<ITlsApplicationProtocolFeature>(Http2Assumed.Instance);
+            }
 
-        return next(connection);
-    };
+            return next(connection);
+        };
 
     // Read the certificate's subject once for each connection. It takes longer than everything else that is done for a call.
-    private ConnectionDelegate SetPeerIdentity(ConnectionDelegate next) => connection =>
-    {
-        X509Certificate2? certificate = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
-        string address = connection.RemoteEndPoint is IPEndPoint ip
-            ? new IPEndPoint(ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address, ip.Port).ToString()
-            : "";
-        connection.Features.Set(certificate is null
-            ? new PeerIdentity(null, DateTimeOffset.MaxValue, address)
-            : new PeerIdentity(CertificateSubject.Read(certificate), certificate.NotAfter.ToUniversalTime(), address)
+    private ConnectionDelegate SetPeerIdentity(ConnectionDelegate next) =>
+        connection =>
+        {
+            X509Certificate2? certificate = connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
+            string address = connection.RemoteEndPoint is IPEndPoint ip
+                ? new IPEndPoint(ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address, ip.Port).ToString()
+                : "";
+            connection.Features.Set(
+                certificate is null
+                    ? new PeerIdentity(null, DateTimeOffset.MaxValue, address)
+                    : new PeerIdentity(CertificateSubject.Read(certificate), certificate.NotAfter.ToUniversalTime(), address)
+                    {
+                        CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
+                        IsLastCertificate =
+                            certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
+                    }
+            );
+            return next(connection);
+        };
+
+    private ConnectionDelegate LimitHandshakes(ConnectionDelegate next) =>
+        async connection =>
+        {
+            using IDisposable place = _handshakes.Enter(connection);
+            IDisposable slot;
+            try
             {
-                CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
-                IsLastCertificate = certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
-            });
-        return next(connection);
-    };
+                slot = await _handshakeQueue.EnterAsync(connection);
+            }
+            catch (Exception e) when (e is OperationCanceledException or IOException)
+            {
+                // The client sent nothing, or it has closed the connection.
+                return;
+            }
 
-    private ConnectionDelegate LimitHandshakes(ConnectionDelegate next) => async connection =>
-    {
-        using IDisposable place = _handshakes.Enter(connection);
-        IDisposable slot;
-        try
-        {
-            slot = await _handshakeQueue.EnterAsync(connection);
-        }
-        catch (Exception e) when (e is OperationCanceledException or IOException)
-        {
-            // The client sent nothing, or it has closed the connection.
-            return;
-        }
-
-        using (slot)
-        {
-            connection.Features.Set(new HandshakeInProgress(place, slot));
-            await next(connection);
-        }
-    };
+            using (slot)
+            {
+                connection.Features.Set(new HandshakeInProgress(place, slot));
+                await next(connection);
+            }
+        };
 
     // After the handshake, the connection of a node has no limit of this kind.
-    private ConnectionDelegate LimitAnonymousConnections(ConnectionDelegate next) => async connection =>
-    {
-        connection.Features.GetRequiredFeature<HandshakeInProgress>().Dispose();
-        connection.Features.Set(new CallGate.AnonymousCalls(connection));
-        bool isAnonymous = _authorizer.GetRole(connection.Features.GetRequiredFeature<PeerIdentity>()) == CallerRole.None;
-        using IDisposable? place = isAnonymous ? _anonymousConnections.Enter(connection) : null;
-        await next(connection);
-    };
+    private ConnectionDelegate LimitAnonymousConnections(ConnectionDelegate next) =>
+        async connection =>
+        {
+            connection.Features.GetRequiredFeature<HandshakeInProgress>().Dispose();
+            connection.Features.Set(new CallGate.AnonymousCalls(connection));
+            bool isAnonymous = _authorizer.GetRole(connection.Features.GetRequiredFeature<PeerIdentity>()) == CallerRole.None;
+            using IDisposable? place = isAnonymous ? _anonymousConnections.Enter(connection) : null;
+            await next(connection);
+        };
 
     private void OnExcessConnection(ConnectionContext connection)
     {
@@ -335,24 +359,28 @@ public sealed class RpcServer : IAsyncDisposable
     // calls would fail after that certificate expires. So the server closes a connection gracefully after half of the remaining time. With
     // GOAWAY, open calls continue and new calls use a new connection. If the client has not renewed its certificate yet, the same happens
     // again. Connections are also closed if the root certificate changes.
-    private ConnectionDelegate CloseBeforeExpiry(ConnectionDelegate next) => async connection =>
-    {
-        if (connection.Features.Get<PeerIdentity>() is not { Subject: not null } peer)
+    private ConnectionDelegate CloseBeforeExpiry(ConnectionDelegate next) =>
+        async connection =>
         {
-            await next(connection);
-            return;
-        }
+            if (connection.Features.Get<PeerIdentity>() is not { Subject: not null } peer)
+            {
+                await next(connection);
+                return;
+            }
 
-        // With an expired certificate, the node needs some time to renew it.
-        TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
-        using ITimer timer = _options.Time.CreateTimer(
-            RequestClose,
-            connection,
-            half < TimeSpan.Zero ? TimeSpan.Zero : half > MaxConnectionAge ? MaxConnectionAge : half,
-            Timeout.InfiniteTimeSpan);
-        using CancellationTokenRegistration replaced = _rootReplaced.Token.Register(RequestClose, connection);
-        await next(connection);
-    };
+            // With an expired certificate, the node needs some time to renew it.
+            TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
+            using ITimer timer = _options.Time.CreateTimer(
+                RequestClose,
+                connection,
+                half < TimeSpan.Zero ? TimeSpan.Zero
+                    : half > MaxConnectionAge ? MaxConnectionAge
+                    : half,
+                Timeout.InfiniteTimeSpan
+            );
+            using CancellationTokenRegistration replaced = _rootReplaced.Token.Register(RequestClose, connection);
+            await next(connection);
+        };
 
     private static void RequestClose(object? connection) =>
         ((ConnectionContext)connection!).Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
@@ -368,7 +396,8 @@ public sealed class RpcServer : IAsyncDisposable
         }
     }
 
-    private static PeerIdentity RemotePeer(ServerCallContext context) => context.GetHttpContext().Features.Get<PeerIdentity>()
+    private static PeerIdentity RemotePeer(ServerCallContext context) =>
+        context.GetHttpContext().Features.Get<PeerIdentity>()
         ?? throw new InvalidOperationException("the connection of the call has no peer identity");
 
     private sealed record HandshakeInProgress(IDisposable Place, IDisposable Slot) : IDisposable

@@ -79,7 +79,8 @@ public sealed class RpcServerOptions : CallerRules
         {
             throw new ArgumentException(
                 $"{nameof(RpcServerOptions)}: {nameof(HandshakeTimeout)} must be greater than 0, "
-                + $"and {nameof(StopGracePeriod)} must not be negative.");
+                    + $"and {nameof(StopGracePeriod)} must not be negative."
+            );
         }
     }
 }

@@ -18,7 +18,10 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
 {
     // These calls always run on the leader.
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+        TRequest request,
+        ServerCallContext context,
+        UnaryServerMethod<TRequest, TResponse> continuation
+    )
     {
         Check(context.GetCaller());
         return continuation(request, context);
@@ -29,7 +32,8 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        DuplexStreamingServerMethod<TRequest, TResponse> continuation)
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         Check(context.GetCaller());
         return continuation(requestStream, responseStream, context);
@@ -40,7 +44,8 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        ServerStreamingServerMethod<TRequest, TResponse> continuation)
+        ServerStreamingServerMethod<TRequest, TResponse> continuation
+    )
     {
         if (manager.Writer.IsLeading)
         {
@@ -56,11 +61,16 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "Permission denied: this client was revoked, or the cluster does not allow this on workers");
+                "Permission denied: this client was revoked, or the cluster does not allow this on workers"
+            );
         }
     }
 
-    private bool IsAllowed(ICallerIdentity caller, StoreView state) => ClientRecords.Exists(state, caller.NodeId)
-        || (state.Get<Node>(caller.NodeId) is not null
-            && manager.GetWorkerClientRole(caller.NodeId) is var role && (role == CallerRole.Client || role == caller.Role));
+    private bool IsAllowed(ICallerIdentity caller, StoreView state) =>
+        ClientRecords.Exists(state, caller.NodeId)
+        || (
+            state.Get<Node>(caller.NodeId) is not null
+            && manager.GetWorkerClientRole(caller.NodeId) is var role
+            && (role == CallerRole.Client || role == caller.Role)
+        );
 }

@@ -33,9 +33,9 @@ internal static class ClientRecords
     /// </summary>
     public static bool IsIssued(IStoreReader state, string id, ByteString certificatePem, DateTimeOffset now) =>
         state.Get<Resource>(id) is { Kind: Kind } stored
-            && Read(stored) is { CertificateDigest.Length: > 0 } client
-            && now < client.ExpiresAt.ToTime()
-            && client.CertificateDigest == PemCertificates.GetDigest(certificatePem);
+        && Read(stored) is { CertificateDigest.Length: > 0 } client
+        && now < client.ExpiresAt.ToTime()
+        && client.CertificateDigest == PemCertificates.GetDigest(certificatePem);
 
     /// <summary>Checks whether all clients trust a root certificate. Expired clients are ignored.</summary>
     public static bool TrustRoot(IStoreReader state, string rootDigest, DateTimeOffset now) =>
@@ -56,7 +56,9 @@ internal static class ClientRecords
         if (GetCluster(tx).BlacklistedCertificates.ContainsKey(client.Id))
         {
             throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition, "a client with this key was revoked. Create a new key for the new client");
+                SwarmErrorCode.FailedPrecondition,
+                "a client with this key was revoked. Create a new key for the new client"
+            );
         }
 
         foreach (Resource expired in tx.ResourcesByKind(Kind).Where(r => Read(r).ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset()).ToList())
@@ -74,7 +76,8 @@ internal static class ClientRecords
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,
-                    $"client {client.Name} already exists with other permissions. Revoke it with 'swarmctl client revoke {client.Name}'");
+                    $"client {client.Name} already exists with other permissions. Revoke it with 'swarmctl client revoke {client.Name}'"
+                );
             }
 
             if (!(client.ExpiresAt.ToTime() < known.ExpiresAt.ToTime()))
@@ -89,24 +92,29 @@ internal static class ClientRecords
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"client {client.Name} already exists. Revoke it with 'swarmctl client revoke {client.Name}', or use another name");
+                $"client {client.Name} already exists. Revoke it with 'swarmctl client revoke {client.Name}', or use another name"
+            );
         }
 
         if (tx.ResourcesByKind(Kind).Count() >= maxClients)
         {
             throw new SwarmException(
-                SwarmErrorCode.ResourceExhausted, $"the cluster already has {maxClients} clients. Revoke clients that you no longer need");
+                SwarmErrorCode.ResourceExhausted,
+                $"the cluster already has {maxClients} clients. Revoke clients that you no longer need"
+            );
         }
 
         ManagedKinds.EnsureExists(tx, Kind, "Clients that may call the control API");
 
-        tx.Create(new Resource
-        {
-            Id = client.Id,
-            Annotations = new Annotations { Name = NamePrefix + client.Name },
-            Kind = Kind,
-            Payload = Any.Pack(client),
-        });
+        tx.Create(
+            new Resource
+            {
+                Id = client.Id,
+                Annotations = new Annotations { Name = NamePrefix + client.Name },
+                Kind = Kind,
+                Payload = Any.Pack(client),
+            }
+        );
     }
 
     /// <summary>Removes a client and blocks its certificate.</summary>
@@ -118,8 +126,7 @@ internal static class ClientRecords
     {
         Resource stored = Find(tx, reference)
             ?? (tx.Get<Resource>(reference) is { Kind: Kind } found ? found : null)
-            ?? throw new SwarmException(
-                SwarmErrorCode.NotFound, $"client {reference} not found. 'swarmctl client ls' lists all clients");
+            ?? throw new SwarmException(SwarmErrorCode.NotFound, $"client {reference} not found. 'swarmctl client ls' lists all clients");
         ClientInfo client = Read(stored);
         CertificateBlacklist.Add(tx, GetCluster(tx), stored.Id, client.ExpiresAt);
         tx.Remove<Resource>(stored.Id);
@@ -128,7 +135,8 @@ internal static class ClientRecords
 
     /// <summary>Gets the cluster object.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: the cluster is not set up yet.</exception>
-    public static Cluster GetCluster(IStoreReader state) => state.All<Cluster>().FirstOrDefault()
+    public static Cluster GetCluster(IStoreReader state) =>
+        state.All<Cluster>().FirstOrDefault()
         ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
 
     private static Resource? Find(IStoreReader state, string name) =>

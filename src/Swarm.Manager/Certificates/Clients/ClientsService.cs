@@ -55,7 +55,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         ManagerStatusList managers,
         Func<CancellationToken, Task<StoreView>>? read = null,
         ILogger? logger = null,
-        IExternalAuthority? external = null)
+        IExternalAuthority? external = null
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(issuer);
@@ -78,7 +79,9 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         if (addresses.Length == 0)
         {
             throw new SwarmException(
-                SwarmErrorCode.Unavailable, "the leader does not know the addresses of the managers yet. Try again in a moment");
+                SwarmErrorCode.Unavailable,
+                "the leader does not know the addresses of the managers yet. Try again in a moment"
+            );
         }
 
         // Sign first. If the client cannot be stored, nobody receives the certificate.
@@ -130,17 +133,25 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
                 var revoked = new RevokeClientResponse { Client = ClientRecords.Revoke(tx, request.Client) };
                 return _ => revoked;
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
         ClientsLog.Revoked(_logger, response.Client.Name, response.Client.Id);
         return response;
     }
 
     private async Task<ByteString> SignAsync(
-        CreateClientRequest request, Cluster cluster, string id, TimeSpan validity, DateTimeOffset now, CancellationToken cancellationToken)
+        CreateClientRequest request,
+        Cluster cluster,
+        string id,
+        TimeSpan validity,
+        DateTimeOffset now,
+        CancellationToken cancellationToken
+    )
     {
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
-            return _authority.Get(cluster, FormerRoots.Read(_writer.Committed))
+            return _authority
+                .Get(cluster, FormerRoots.Read(_writer.Committed))
                 .IssueClientCertificate(request.Csr, id, request.ReadOnly, cluster.Id, validity, now);
         }
 
@@ -158,7 +169,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
                 SwarmErrorCode.InvalidArgument,
                 $"'{request.Name}' is not a valid name for a client. "
                     + $"Use 1 to {SwarmNames.MaxSecretName} letters, digits, '-', '_' and '.'. "
-                    + "The first and the last character must be a letter or a digit");
+                    + "The first and the last character must be a letter or a digit"
+            );
         }
 
         TimeSpan validity = request.Validity is null ? SwarmDefaults.NodeCertificateExpiry : request.Validity.OrDefault(TimeSpan.Zero);
@@ -166,7 +178,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the validity of a client must be from {MinValidity.TotalMinutes:0} minute to {MaxValidity.TotalDays:0.#} days");
+                $"the validity of a client must be from {MinValidity.TotalMinutes:0} minute to {MaxValidity.TotalDays:0.#} days"
+            );
         }
 
         if (request.Csr.IsEmpty)
@@ -188,7 +201,8 @@ internal static partial class ClientsLog
         EventId = 242,
         EventName = "ClientCreated",
         Level = LogLevel.Information,
-        Message = "Client {Name} ({Id}) was created. It can {Access} the cluster until {Expiry:u}")]
+        Message = "Client {Name} ({Id}) was created. It can {Access} the cluster until {Expiry:u}"
+    )]
     public static partial void Created(ILogger logger, string name, string id, string access, DateTimeOffset? expiry);
 
     [LoggerMessage(EventId = 243, EventName = "ClientRevoked", Level = LogLevel.Warning, Message = "Client {Name} ({Id}) was revoked")]

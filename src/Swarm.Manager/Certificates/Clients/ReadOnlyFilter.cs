@@ -15,15 +15,17 @@ namespace Swarm.Manager;
 internal sealed class ReadOnlyFilter : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
-        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation) =>
-        IsReadOnly(context) ? FilterAsync(continuation(request, context)) : continuation(request, context);
+        TRequest request,
+        ServerCallContext context,
+        UnaryServerMethod<TRequest, TResponse> continuation
+    ) => IsReadOnly(context) ? FilterAsync(continuation(request, context)) : continuation(request, context);
 
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
-        ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
-        continuation(request, IsReadOnly(context) ? new FilteredWriter<TResponse>(responseStream) : responseStream, context);
+        ServerStreamingServerMethod<TRequest, TResponse> continuation
+    ) => continuation(request, IsReadOnly(context) ? new FilteredWriter<TResponse>(responseStream) : responseStream, context);
 
     private static bool IsReadOnly(ServerCallContext context) => context.GetCaller().Role == CallerRole.ReadOnlyClient;
 

@@ -21,11 +21,14 @@ internal sealed class SecuredServices(SwarmManager manager, IEnumerable<ServerSe
     {
         var methods = new MethodList();
         service.BindService(methods);
-        return methods.Names.Select(MethodRoles.Of).Any(NeedsRules) ? service.With(new ClientCheck(manager), new ReadOnlyFilter()) : service;
+        return methods.Names.Select(MethodRoles.Of).Any(NeedsRules)
+            ? service.With(new ClientCheck(manager), new ReadOnlyFilter())
+            : service;
     }
 
     // None means that the table does not contain the method.
-    private static bool NeedsRules(AllowedCallers callers) => callers == AllowedCallers.None
+    private static bool NeedsRules(AllowedCallers callers) =>
+        callers == AllowedCallers.None
         || ((callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient)) != 0 && !callers.HasFlag(AllowedCallers.Anyone));
 
     private sealed class MethodList : ServiceBinderBase

@@ -43,9 +43,20 @@ internal static class FormerRoots
         }
 
         ManagedKinds.EnsureExists(
-            tx, Kind, "Certificates for nodes that were off while the root certificate changed. The managers write this resource.");
+            tx,
+            Kind,
+            "Certificates for nodes that were off while the root certificate changed. The managers write this resource."
+        );
 
-        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = Name }, Kind = Kind, Payload = payload });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = Name },
+                Kind = Kind,
+                Payload = payload,
+            }
+        );
     }
 
     /// <summary>Removes all cross certificates. Does nothing if there are none.</summary>

@@ -25,7 +25,13 @@ internal sealed class RootRotationManager : IStartable
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="logger">Receives errors.</param>
     public RootRotationManager(
-        StoreWriter writer, CaOptions options, CertificateIssuer issuer, ManagerStatusList managers, Mailbox mailbox, ILogger logger)
+        StoreWriter writer,
+        CaOptions options,
+        CertificateIssuer issuer,
+        ManagerStatusList managers,
+        Mailbox mailbox,
+        ILogger logger
+    )
     {
         (_issuer, _managers, _logger) = (issuer, managers, logger);
         _core = new RootRotationCore(options, issuer);
@@ -46,9 +52,17 @@ internal sealed class RootRotationManager : IStartable
         return _reactor.DisposeAsync();
     }
 
-    private void OnManagersChanged(object? sender, EventArgs e) => _reactor.Mailbox.Post(() => _reactor.Step(now => _core.OnManagers(
-        _managers.Members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable).Select(static m => m.NodeId),
-        now)));
+    private void OnManagersChanged(object? sender, EventArgs e) =>
+        _reactor.Mailbox.Post(() =>
+            _reactor.Step(now =>
+                _core.OnManagers(
+                    _managers
+                        .Members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable)
+                        .Select(static m => m.NodeId),
+                    now
+                )
+            )
+        );
 
     private void LogProblem()
     {
@@ -92,7 +106,8 @@ internal sealed class RootRotationManager : IStartable
                 }
 
                 _core.OnWritten(error is null, now);
-            });
+            }
+        );
     }
 
     private void Post(string name, Action<IStoreTransaction> write) =>
@@ -108,20 +123,23 @@ internal static partial class RootsLog
     [LoggerMessage(
         EventId = 280,
         Level = LogLevel.Warning,
-        Message = "No external certificate authority could sign the certificate of node {Node}. The manager tries again: {Reason}")]
+        Message = "No external certificate authority could sign the certificate of node {Node}. The manager tries again: {Reason}"
+    )]
     public static partial void NotSigned(ILogger logger, string node, string reason);
 
     [LoggerMessage(
         EventId = 281,
         Level = LogLevel.Information,
         Message = "The cluster now uses the new root certificate. The join tokens have changed. "
-            + "{Offline} nodes were not available. They get new certificates when they return")]
+            + "{Offline} nodes were not available. They get new certificates when they return"
+    )]
     public static partial void Rotated(ILogger logger, int offline);
 
     [LoggerMessage(
         EventId = 282,
         Level = LogLevel.Error,
         Message = "The new root certificate of the cluster cannot be used. Start the change again with "
-            + "'swarmctl cluster ca default --rotate': {Reason}")]
+            + "'swarmctl cluster ca default --rotate': {Reason}"
+    )]
     public static partial void NotUsable(ILogger logger, string reason);
 }

@@ -19,8 +19,10 @@ internal static class RootRotationWrites
     {
         foreach (string id in nodeIds)
         {
-            if (tx.Get<Node>(id) is { Certificate: { } certificate } node
-                && certificate.Status?.State is not (Issuance.Renew or Issuance.Pending or Issuance.Rotate))
+            if (
+                tx.Get<Node>(id) is { Certificate: { } certificate } node
+                && certificate.Status?.State is not (Issuance.Renew or Issuance.Pending or Issuance.Rotate)
+            )
             {
                 tx.Update(node.WithCertificate(certificate.WithStatus(new IssuanceStatus { State = Issuance.Rotate })));
             }
@@ -36,25 +38,31 @@ internal static class RootRotationWrites
     /// <param name="managerSecret">The secret of the new join token for managers.</param>
     public static void Finish(IStoreTransaction tx, RootRotationOutput.Finish finish, byte[] workerSecret, byte[] managerSecret)
     {
-        if (tx.All<Cluster>().FirstOrDefault() is not { RootCa.RootRotation: { } rotation } cluster
-            || !rotation.CaCert.Equals(finish.NewRoot))
+        if (
+            tx.All<Cluster>().FirstOrDefault() is not { RootCa.RootRotation: { } rotation } cluster
+            || !rotation.CaCert.Equals(finish.NewRoot)
+        )
         {
             return;
         }
 
         ByteString root = rotation.CaCert;
-        tx.Update(cluster.WithRootCa(new RootCA
-        {
-            CaCert = root,
-            CaKey = rotation.CaKey,
-            CaCertHash = ClusterCa.DigestOf(root),
-            JoinTokens = new JoinTokens
-            {
-                Worker = JoinToken.Create(root, workerSecret).Text,
-                Manager = JoinToken.Create(root, managerSecret).Text,
-            },
-            LastForcedRotation = cluster.RootCa.LastForcedRotation,
-        }));
+        tx.Update(
+            cluster.WithRootCa(
+                new RootCA
+                {
+                    CaCert = root,
+                    CaKey = rotation.CaKey,
+                    CaCertHash = ClusterCa.DigestOf(root),
+                    JoinTokens = new JoinTokens
+                    {
+                        Worker = JoinToken.Create(root, workerSecret).Text,
+                        Manager = JoinToken.Create(root, managerSecret).Text,
+                    },
+                    LastForcedRotation = cluster.RootCa.LastForcedRotation,
+                }
+            )
+        );
 
         // Nodes receive the new root with their next session. Until then, they need the cross certificate, too.
         FormerRoots.Add(tx, rotation.CrossSignedCaCert);

@@ -9,8 +9,14 @@ internal sealed class ManagerDisk : IDisposable
 {
     private readonly MembersFile _file;
 
-    internal ManagerDisk(RaftDisk log, LogIdentity identity, RaftInitialState initial, ManagerKeys keys, MembersFile file, RaftMemberTable members) =>
-        (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
+    internal ManagerDisk(
+        RaftDisk log,
+        LogIdentity identity,
+        RaftInitialState initial,
+        ManagerKeys keys,
+        MembersFile file,
+        RaftMemberTable members
+    ) => (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
 
     public RaftDisk Log { get; }
 

@@ -79,29 +79,32 @@ public sealed class ManagerStateDirectory
     /// <returns>The response. Null if there is none.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged.</exception>
-    internal JoinResponse? LoadJoinResponse() => TranslateErrors(() =>
-    {
-        if (!_files.Exists(JoiningPath))
+    internal JoinResponse? LoadJoinResponse() =>
+        TranslateErrors(() =>
         {
-            return null;
-        }
+            if (!_files.Exists(JoiningPath))
+            {
+                return null;
+            }
 
-        using IBlockFile file = _files.Open(JoiningPath, writable: false);
-        byte[] bytes = new byte[(int)Math.Min(file.Length, MaxJoiningBytes)];
-        int read = file.ReadAt(0, bytes);
-        try
-        {
-            // An empty response means that the removal of the state was interrupted.
-            var joined = JoinResponse.Parser.ParseFrom(bytes, 0, read);
-            return joined.RaftId == 0 ? null : joined;
-        }
-        catch (InvalidProtocolBufferException e)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"{JoiningPath} is damaged. Delete the file, then start this manager again to repeat the join", e);
-        }
-    });
+            using IBlockFile file = _files.Open(JoiningPath, writable: false);
+            byte[] bytes = new byte[(int)Math.Min(file.Length, MaxJoiningBytes)];
+            int read = file.ReadAt(0, bytes);
+            try
+            {
+                // An empty response means that the removal of the state was interrupted.
+                var joined = JoinResponse.Parser.ParseFrom(bytes, 0, read);
+                return joined.RaftId == 0 ? null : joined;
+            }
+            catch (InvalidProtocolBufferException e)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"{JoiningPath} is damaged. Delete the file, then start this manager again to repeat the join",
+                    e
+                );
+            }
+        });
 
     /// <summary>Opens the keys of the manager. Creates them if they do not exist.</summary>
     /// <param name="unlockKey">The unlock key of the cluster. Null if no key was given.</param>
@@ -142,7 +145,8 @@ public sealed class ManagerStateDirectory
         return TranslateErrors(() =>
         {
             RaftInitialState state = RaftDisk.Inspect(LogPath, keys.Cipher, _files).State;
-            using SnapshotReadStream? content = state.Snapshot.Index == 0 ? null : RaftDisk.OpenSnapshot(LogPath, state.Snapshot, keys.Cipher, _files);
+            using SnapshotReadStream? content =
+                state.Snapshot.Index == 0 ? null : RaftDisk.OpenSnapshot(LogPath, state.Snapshot, keys.Cipher, _files);
             return StoreReplay.Run(state, content);
         });
     }
@@ -208,7 +212,9 @@ public sealed class ManagerStateDirectory
         return TranslateErrors(() =>
         {
             RemoveLog();
-            ManagerDisk disk = Open(keys, new LogIdentity(clusterId, joined.RaftId), members => members.Reset(joined.Members, joined.RemovedMembers));
+            ManagerDisk disk = Open(keys, new LogIdentity(clusterId, joined.RaftId), members =>
+                members.Reset(joined.Members, joined.RemovedMembers)
+            );
             disk.SaveMembers();
             DeleteJoinResponse();
             return disk;
@@ -220,19 +226,20 @@ public sealed class ManagerStateDirectory
     /// interrupted, the remaining files do not count as a manager, and the node can join again.
     /// </summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal void Remove() => TranslateErrors(() =>
-    {
-        if (!HasState && !HasLog())
+    internal void Remove() =>
+        TranslateErrors(() =>
         {
-            return true;
-        }
+            if (!HasState && !HasLog())
+            {
+                return true;
+            }
 
-        ManagerKeys.Replace(_files, JoiningPath, []);
-        RemoveLog();
-        ManagerKeys.Remove(Path, _files);
-        DeleteJoinResponse();
-        return true;
-    });
+            ManagerKeys.Replace(_files, JoiningPath, []);
+            RemoveLog();
+            ManagerKeys.Remove(Path, _files);
+            DeleteJoinResponse();
+            return true;
+        });
 
     private static T TranslateErrors<T>(Func<T> work)
     {
@@ -273,7 +280,12 @@ public sealed class ManagerStateDirectory
         try
         {
             string nodeId = members.Find(self)?.NodeId ?? throw new InvalidOperationException("the log does not contain this member");
-            own = new RaftMember { RaftId = self, NodeId = nodeId, Addr = address };
+            own = new RaftMember
+            {
+                RaftId = self,
+                NodeId = nodeId,
+                Addr = address,
+            };
             state = found.Initial.ForceNewCluster(self, own.ToByteArray());
         }
         catch (InvalidOperationException e)
@@ -282,8 +294,9 @@ public sealed class ManagerStateDirectory
                 SwarmErrorCode.FailedPrecondition,
                 $"the manager in {Path} cannot become the only manager: "
                     + $"it was removed from the group, or it was still joining ({e.Message}). Use another manager, or "
-                + "start a new cluster and restore a backup",
-                e);
+                    + "start a new cluster and restore a backup",
+                e
+            );
         }
 
         ulong last = found.Log.LastIndex;

@@ -29,8 +29,10 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
         var text = new StringBuilder();
         foreach (RaftMember member in members.All)
         {
-            text.Append(CultureInfo.InvariantCulture,
-                $"member {member.RaftId:x} {member.NodeId} {member.Addr} {ToText(kinds.GetValueOrDefault(member.RaftId))}\n");
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"member {member.RaftId:x} {member.NodeId} {member.Addr} {ToText(kinds.GetValueOrDefault(member.RaftId))}\n"
+            );
         }
 
         foreach (ulong id in members.RemovedIds)
@@ -64,10 +66,20 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
             {
                 removedByMajority.Add(id);
             }
-            else if (words is ["member", var hex, var node, var address, var kind] && TryId(hex, out id)
-                && TryKind(kind, out RaftPeerKind software))
+            else if (
+                words is ["member", var hex, var node, var address, var kind]
+                && TryId(hex, out id)
+                && TryKind(kind, out RaftPeerKind software)
+            )
             {
-                known.Add(new RaftMember { RaftId = id, NodeId = node, Addr = address });
+                known.Add(
+                    new RaftMember
+                    {
+                        RaftId = id,
+                        NodeId = node,
+                        Addr = address,
+                    }
+                );
                 kinds.Add((id, software));
             }
             else
@@ -75,7 +87,8 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"{path} contains an invalid line: '{line}'. If the log of this manager exists, delete the file. "
-                        + "It is created again from the log");
+                        + "It is created again from the log"
+                );
             }
         }
 

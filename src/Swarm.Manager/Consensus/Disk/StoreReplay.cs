@@ -51,7 +51,8 @@ public static class StoreReplay
     /// <param name="request">The request. Empty if the entry is invalid.</param>
     /// <param name="problem">The reason why the entry is invalid. Empty if it is valid.</param>
     /// <returns>True if the entry is valid.</returns>
-    public static bool TryRead(in LogEntry entry, out InternalRaftRequest request, out string problem) => TryRead(entry, null, out request, out problem);
+    public static bool TryRead(in LogEntry entry, out InternalRaftRequest request, out string problem) =>
+        TryRead(entry, null, out request, out problem);
 
     // The caller of the public method may modify the objects, so they share nothing there.
     private static bool TryRead(in LogEntry entry, EntryReader? reader, out InternalRaftRequest request, out string problem)

@@ -92,7 +92,7 @@ internal sealed class EntryWriter
     private static void Insert(int number, ReadOnlySpan<byte> content, ref ReadOnlySpan<byte> rest, ref Span<byte> target)
     {
         int at = 0;
-        for (var field = new ProtobufFields(rest); field.MoveNext() && field.Number < number;)
+        for (var field = new ProtobufFields(rest); field.MoveNext() && field.Number < number; )
         {
             at = field.End;
         }

@@ -38,7 +38,8 @@ public sealed class SnapshotReader(Stream content)
             {
                 if (item.IsMessage && SnapshotFields.Find(item.Number) is { } kind)
                 {
-                    yield return (IStoreObject)_fields.Read(item, kind.Parser, item.Number == StoreSnapshot.TasksFieldNumber ? tasks : null);
+                    yield return (IStoreObject)
+                        _fields.Read(item, kind.Parser, item.Number == StoreSnapshot.TasksFieldNumber ? tasks : null);
                 }
                 else
                 {

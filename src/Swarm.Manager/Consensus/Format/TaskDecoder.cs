@@ -149,8 +149,11 @@ internal sealed class TaskDecoder
     private NetworkAttachment ReadAttachment(ReadOnlySpan<byte> bytes)
     {
         var field = new ProtobufFields(bytes);
-        if (field.MoveNext() && field.IsMessage(NetworkAttachment.NetworkFieldNumber)
-            && NetworkAttachment.Parser.ParseFrom(bytes[field.End..]) is { Network: null } attachment)
+        if (
+            field.MoveNext()
+            && field.IsMessage(NetworkAttachment.NetworkFieldNumber)
+            && NetworkAttachment.Parser.ParseFrom(bytes[field.End..]) is { Network: null } attachment
+        )
         {
             attachment.Network = Share(field, Network.Parser);
             return attachment;

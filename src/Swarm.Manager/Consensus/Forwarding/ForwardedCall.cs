@@ -61,7 +61,9 @@ internal sealed class ForwardedCall
             {
                 // The manager that forwarded this call will find the new leader itself. Forwarding again could create a loop.
                 throw new SwarmException(
-                    SwarmErrorCode.ResourceExhausted, $"{TwoRedirects}: {ForwardedIdentity.RedirectedFrom(_context.RequestHeaders)}");
+                    SwarmErrorCode.ResourceExhausted,
+                    $"{TwoRedirects}: {ForwardedIdentity.RedirectedFrom(_context.RequestHeaders)}"
+                );
             }
 
             if (route is not null)
@@ -109,7 +111,11 @@ internal sealed class ForwardedCall
         if (left <= TimeSpan.Zero)
         {
             throw failure is RpcException unsent && RpcErrors.WasNotSent(unsent)
-                ? new SwarmException(SwarmErrorCode.Unavailable, $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}", unsent)
+                ? new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}",
+                    unsent
+                )
                 : new SwarmException(SwarmErrorCode.Unavailable, _owner.DescribeNoLeader(), failure);
         }
 
@@ -119,10 +125,8 @@ internal sealed class ForwardedCall
         await _owner.WaitAsync(change, pause < left ? pause : left, _context.CancellationToken);
     }
 
-    private CallOptions Options(CancellationToken attempt) => new(
-        ForwardedHeaders.ForRequest(_context),
-        _context.Deadline == DateTime.MaxValue ? null : _context.Deadline,
-        attempt);
+    private CallOptions Options(CancellationToken attempt) =>
+        new(ForwardedHeaders.ForRequest(_context), _context.Deadline == DateTime.MaxValue ? null : _context.Deadline, attempt);
 
     private ErrorAction ClassifyError(Exception error, LeaderRoute route, bool isRepeatable)
     {
@@ -147,11 +151,18 @@ internal sealed class ForwardedCall
             return ErrorAction.Return;
         }
 
-        bool isRejected = RpcErrors.WasNotSent(failure)
+        bool isRejected =
+            RpcErrors.WasNotSent(failure)
             || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
-            || (failure.StatusCode == StatusCode.ResourceExhausted && failure.Status.Detail.StartsWith(TwoRedirects, StringComparison.Ordinal));
-        bool isLost = RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
-        return isRejected || (isLost && isRepeatable) ? ErrorAction.Retry : isLost ? ErrorAction.Unknown : ErrorAction.Return;
+            || (
+                failure.StatusCode == StatusCode.ResourceExhausted
+                && failure.Status.Detail.StartsWith(TwoRedirects, StringComparison.Ordinal)
+            );
+        bool isLost =
+            RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
+        return isRejected || (isLost && isRepeatable) ? ErrorAction.Retry
+            : isLost ? ErrorAction.Unknown
+            : ErrorAction.Return;
     }
 
     /// <summary>Converts an error of the leader to the error of this call.</summary>
@@ -159,16 +170,22 @@ internal sealed class ForwardedCall
     {
         // If the leader has rejected this manager, the caller must not think that its own node was removed.
         SwarmErrorCode code = RpcErrors.ToErrorCode(error.StatusCode);
-        return RpcErrors.IsNodeRemovedError(code, error.Status.Detail)
+        return
+            RpcErrors.IsNodeRemovedError(code, error.Status.Detail)
             && !RpcErrors.IsNodeRemovedError(code, error.Status.Detail, _context.GetCaller().NodeId)
-            ? RpcErrors.ToRpcException(new SwarmException(SwarmErrorCode.Unavailable, "this manager is no longer in the cluster. Try another manager"))
+            ? RpcErrors.ToRpcException(
+                new SwarmException(SwarmErrorCode.Unavailable, "this manager is no longer in the cluster. Try another manager")
+            )
             : new(new Status(error.StatusCode, error.Status.Detail), ForwardedHeaders.ForResponse(error.Trailers));
     }
 
     private void CopyTrailers(Metadata trailers) => ForwardedHeaders.Copy(trailers, _context.ResponseTrailers);
 
     public async Task<TResponse> UnaryAsync<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, TRequest request, UnaryServerMethod<TRequest, TResponse> handler)
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        UnaryServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -196,7 +213,8 @@ internal sealed class ForwardedCall
                             SwarmErrorCode.OutcomeUnknown,
                             "the connection to the leader was lost during this call. The request may or may not have been executed. "
                                 + "Check the state before you try again",
-                            e);
+                            e
+                        );
                     case ErrorAction.Return when e is RpcException answer && !route.IsLocal:
                         throw ToCallError(answer);
                     case ErrorAction.Return:
@@ -232,10 +250,13 @@ internal sealed class ForwardedCall
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
     /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
-    private static bool IsRepeatable(IMethod method) => IsRead(method)
+    private static bool IsRepeatable(IMethod method) =>
+        IsRead(method)
         || (method.ServiceName == NodeCA.Descriptor.FullName && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
-        || (method.ServiceName == Dispatcher.Descriptor.FullName
-            && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus));
+        || (
+            method.ServiceName == Dispatcher.Descriptor.FullName
+            && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
+        );
 
     private const string LeadershipLost = "the connection ended, because the leader of the cluster changed";
 
@@ -246,7 +267,8 @@ internal sealed class ForwardedCall
         Method<TRequest, TResponse> method,
         TRequest request,
         IServerStreamWriter<TResponse> responses,
-        ServerStreamingServerMethod<TRequest, TResponse> handler)
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -272,7 +294,8 @@ internal sealed class ForwardedCall
         Method<TRequest, TResponse> method,
         TRequest request,
         IServerStreamWriter<TResponse> responses,
-        ServerStreamingServerMethod<TRequest, TResponse> handler)
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -293,7 +316,10 @@ internal sealed class ForwardedCall
     }
 
     public Task<TResponse> ClientStreamingAsync<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, IAsyncStreamReader<TRequest> requests, ClientStreamingServerMethod<TRequest, TResponse> handler)
+        Method<TRequest, TResponse> method,
+        IAsyncStreamReader<TRequest> requests,
+        ClientStreamingServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -317,7 +343,8 @@ internal sealed class ForwardedCall
         Method<TRequest, TResponse> method,
         IAsyncStreamReader<TRequest> requests,
         IServerStreamWriter<TResponse> responses,
-        DuplexStreamingServerMethod<TRequest, TResponse> handler)
+        DuplexStreamingServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -342,7 +369,10 @@ internal sealed class ForwardedCall
 
     // The requests are null if the call has only one request.
     private async Task<T> StreamAsync<TRequest, T>(
-        ForwardedRequests<TRequest>? requests, Func<ServerCallContext, Task<T>> runHere, Func<CallInvoker, CallOptions, Task<T>> runOnLeader)
+        ForwardedRequests<TRequest>? requests,
+        Func<ServerCallContext, Task<T>> runHere,
+        Func<CallInvoker, CallOptions, Task<T>> runOnLeader
+    )
         where TRequest : class
     {
         while (true)
@@ -360,7 +390,8 @@ internal sealed class ForwardedCall
             {
                 // A service of this manager may have processed requests of the stream. Then they must not be sent again.
                 bool canRestart = !_hasResponded && (requests is null || (!route.IsLocal && requests.CanRestart));
-                failure = canRestart && ClassifyError(e, route, isRepeatable: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
+                failure =
+                    canRestart && ClassifyError(e, route, isRepeatable: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
             }
             finally
             {
@@ -380,7 +411,8 @@ internal sealed class ForwardedCall
             return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
         }
 
-        bool isGivenUp = error is OperationCanceledException or ObjectDisposedException or RpcException { StatusCode: StatusCode.Cancelled };
+        bool isGivenUp =
+            error is OperationCanceledException or ObjectDisposedException or RpcException { StatusCode: StatusCode.Cancelled };
         if (isGivenUp && route.StreamsEnd.IsCancellationRequested)
         {
             return new SwarmException(SwarmErrorCode.Unavailable, LeadershipLost, error);
@@ -390,8 +422,10 @@ internal sealed class ForwardedCall
             : RpcErrors.IsTransportError(failure)
                 ? new SwarmException(
                     SwarmErrorCode.Unavailable,
-                    $"the connection to the leader was lost: {RpcErrors.ToSwarmException(failure).Message}", failure)
-                : ToCallError(failure);
+                    $"the connection to the leader was lost: {RpcErrors.ToSwarmException(failure).Message}",
+                    failure
+                )
+            : ToCallError(failure);
     }
 
     // Read the next message only after the caller has received this one. So a slow caller also slows down the leader.

@@ -47,7 +47,21 @@ internal static class ForwardedHeaders
         }
     }
 
-    private static bool IsEndToEnd(string key) => !key.StartsWith("grpc-", StringComparison.Ordinal)
-        && key is not ([':', ..] or "content-type" or "content-length" or "te" or "user-agent" or "host" or "accept-encoding" or "connection"
-            or "transfer-encoding" or "trailer" or "date" or "server");
+    private static bool IsEndToEnd(string key) =>
+        !key.StartsWith("grpc-", StringComparison.Ordinal)
+        && key
+            is not (
+                [':', ..]
+                or "content-type"
+                or "content-length"
+                or "te"
+                or "user-agent"
+                or "host"
+                or "accept-encoding"
+                or "connection"
+                or "transfer-encoding"
+                or "trailer"
+                or "date"
+                or "server"
+            );
 }

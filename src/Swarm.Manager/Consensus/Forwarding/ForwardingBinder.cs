@@ -14,33 +14,55 @@ internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool
 
     public ServerServiceDefinition Build() => _builder.Build();
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (request, context) => IsOfSession(method) && owner.ServesSessionOf(context)
-                ? handler!(request, context)
-                : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
-            : handler!);
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        UnaryServerMethod<TRequest, TResponse>? handler
+    ) =>
+        _builder.AddMethod(
+            method,
+            isForwarded(method.ServiceName)
+                ? (request, context) =>
+                    IsOfSession(method) && owner.ServesSessionOf(context)
+                        ? handler!(request, context)
+                        : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
+                : handler!
+        );
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
-            : handler!);
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ClientStreamingServerMethod<TRequest, TResponse>? handler
+    ) =>
+        _builder.AddMethod(
+            method,
+            isForwarded(method.ServiceName)
+                ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
+                : handler!
+        );
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? Forward(method, handler!)
-            : handler!);
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse>? handler
+    ) => _builder.AddMethod(method, isForwarded(method.ServiceName) ? Forward(method, handler!) : handler!);
 
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (requests, responses, context) => new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
-            : handler!);
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        DuplexStreamingServerMethod<TRequest, TResponse>? handler
+    ) =>
+        _builder.AddMethod(
+            method,
+            isForwarded(method.ServiceName)
+                ? (requests, responses, context) =>
+                    new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
+                : handler!
+        );
 
     private static bool IsOfSession(IMethod method) =>
         method.ServiceName == Dispatcher.Descriptor.FullName || method.ServiceName == Api.Ext.Departure.Descriptor.FullName;
 
     private ServerStreamingServerMethod<TRequest, TResponse> Forward<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler)
+        Method<TRequest, TResponse> method,
+        ServerStreamingServerMethod<TRequest, TResponse> handler
+    )
         where TRequest : class
         where TResponse : class
     {
@@ -52,8 +74,9 @@ internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool
             Method<SessionRequest, SessionMessage> => (request, responses, context) =>
                 new ForwardedCall(owner, context).SessionAsync(method, request, responses, handler),
             Method<ListenSubscriptionsRequest, SubscriptionMessage> => (request, responses, context) =>
-                new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context)
-                    .RunAsync(relay => ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)),
+                new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context).RunAsync(relay =>
+                    ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)
+                ),
             _ when IsOfSession(method) => (request, responses, context) =>
                 owner.ServesSessionOf(context) ? handler(request, responses, context) : ForwardOnceAsync(request, responses, context),
             _ => ForwardOnceAsync,

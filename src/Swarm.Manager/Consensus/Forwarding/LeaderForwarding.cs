@@ -23,24 +23,42 @@ namespace Swarm.Manager;
 internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 {
     /// <summary>The error message if there is no leader. SwarmKit uses the same text.</summary>
-    public const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
+    public const string NoLeader =
+        "The swarm does not have a leader. It's possible that too few managers are online. "
         + "Make sure more than half of the managers are online.";
 
     /// <summary>Says what to do if the missing managers cannot return.</summary>
-    public const string HowToRecover = "If they have lost their state, start a remaining manager once with --force-new-cluster "
+    public const string HowToRecover =
+        "If they have lost their state, start a remaining manager once with --force-new-cluster "
         + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
 
     private static readonly FrozenSet<string> Forwarded = new[]
     {
-        Control.Descriptor, Logs.Descriptor, Dispatcher.Descriptor, CA.Descriptor,
-        NodeCA.Descriptor, RaftMembership.Descriptor, ResourceAllocator.Descriptor, LogBroker.Descriptor,
+        Control.Descriptor,
+        Logs.Descriptor,
+        Dispatcher.Descriptor,
+        CA.Descriptor,
+        NodeCA.Descriptor,
+        RaftMembership.Descriptor,
+        ResourceAllocator.Descriptor,
+        LogBroker.Descriptor,
         Api.Ext.Gateways.Descriptor,
-        Api.Ext.Departure.Descriptor, Api.Ext.Backup.Descriptor, Api.Ext.Clients.Descriptor, Api.Ext.Exec.Descriptor,
-        Api.Ext.Images.Descriptor, Api.Ext.Leases.Descriptor, Api.Ext.Networks.Descriptor, Api.Ext.NodeRequests.Descriptor,
-        Api.Ext.Rebalancing.Descriptor, Api.Ext.Revisions.Descriptor, Api.Ext.Usage.Descriptor, Api.Ext.Jobs.Descriptor,
+        Api.Ext.Departure.Descriptor,
+        Api.Ext.Backup.Descriptor,
+        Api.Ext.Clients.Descriptor,
+        Api.Ext.Exec.Descriptor,
+        Api.Ext.Images.Descriptor,
+        Api.Ext.Leases.Descriptor,
+        Api.Ext.Networks.Descriptor,
+        Api.Ext.NodeRequests.Descriptor,
+        Api.Ext.Rebalancing.Descriptor,
+        Api.Ext.Revisions.Descriptor,
+        Api.Ext.Usage.Descriptor,
+        Api.Ext.Jobs.Descriptor,
         Api.Ext.Scaling.Descriptor,
     }
-        .Select(static service => service.FullName).ToFrozenSet(StringComparer.Ordinal);
+        .Select(static service => service.FullName)
+        .ToFrozenSet(StringComparer.Ordinal);
 
     private readonly Lock _gate = new();
     private readonly ILeaderResolver _resolver;
@@ -61,7 +79,12 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <param name="logger">Receives messages about leadership changes. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public LeaderForwarding(
-        ILeaderResolver resolver, IRpcConnector connector, Mailbox mailbox, LeaderForwardingOptions? options = null, ILogger? logger = null)
+        ILeaderResolver resolver,
+        IRpcConnector connector,
+        Mailbox mailbox,
+        LeaderForwardingOptions? options = null,
+        ILogger? logger = null
+    )
     {
         ArgumentNullException.ThrowIfNull(resolver);
         ArgumentNullException.ThrowIfNull(connector);
@@ -182,20 +205,28 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     internal async Task PauseAsync(TimeSpan time, CancellationToken end, TaskCompletionSource? change = null)
     {
         change ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using ITimer timer = Time.CreateTimer(static change => ((TaskCompletionSource)change!).TrySetResult(), change, time, Timeout.InfiniteTimeSpan);
+        using ITimer timer = Time.CreateTimer(
+            static change => ((TaskCompletionSource)change!).TrySetResult(),
+            change,
+            time,
+            Timeout.InfiniteTimeSpan
+        );
         CancellationTokenRegistration registration = end.Register(static change => ((TaskCompletionSource)change!).TrySetResult(), change);
         await change.Task;
         registration.Unregister();
     }
 
     /// <summary>Checks whether this manager serves the session of a caller. If another manager has forwarded the call, only the leader does.</summary>
-    internal bool ServesSessionOf(ServerCallContext context) => !Volatile.Read(ref _disposed)
-        && Volatile.Read(ref _route) is not { ServesAllNodes: true } && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
+    internal bool ServesSessionOf(ServerCallContext context) =>
+        !Volatile.Read(ref _disposed)
+        && Volatile.Read(ref _route) is not { ServesAllNodes: true }
+        && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
-    internal string DescribeNoLeader() => GetMissingManagers() is { Length: > 0 } missing
-        ? $"{NoLeader} Start these managers, or restore their network: {missing}. {HowToRecover}"
-        : NoLeader;
+    internal string DescribeNoLeader() =>
+        GetMissingManagers() is { Length: > 0 } missing
+            ? $"{NoLeader} Start these managers, or restore their network: {missing}. {HowToRecover}"
+            : NoLeader;
 
     /// <summary>Adds a task that completes at the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)
@@ -205,7 +236,9 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
             if (_disposed || _waiting.Count >= Options.MaxWaiting)
             {
                 throw new SwarmException(
-                    SwarmErrorCode.Unavailable, _disposed ? "this manager is stopping. Try another manager" : DescribeNoLeader());
+                    SwarmErrorCode.Unavailable,
+                    _disposed ? "this manager is stopping. Try another manager" : DescribeNoLeader()
+                );
             }
 
             _waiting.Add(waiter);
@@ -228,19 +261,20 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         return binder.Build();
     }
 
-    private void OnChanged(object? sender, EventArgs e) => _mailbox.Post(() =>
-    {
-        lock (_gate)
+    private void OnChanged(object? sender, EventArgs e) =>
+        _mailbox.Post(() =>
         {
-            if (!_disposed)
+            lock (_gate)
             {
-                UpdateRoute(_resolver.Current);
-                CompleteWaiters();
+                if (!_disposed)
+                {
+                    UpdateRoute(_resolver.Current);
+                    CompleteWaiters();
+                }
             }
-        }
 
-        Changed?.Invoke(this, EventArgs.Empty);
-    });
+            Changed?.Invoke(this, EventArgs.Empty);
+        });
 
     private void CompleteWaiters()
     {
@@ -295,8 +329,15 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         {
             if (!_disposed)
             {
-                _formerRoutes.Add(route, Time.CreateTimer(
-                    _ => _mailbox.Post(() => CloseFormerRoute(route)), null, LeaderForwardingOptions.FormerLeaderTimeout, Timeout.InfiniteTimeSpan));
+                _formerRoutes.Add(
+                    route,
+                    Time.CreateTimer(
+                        _ => _mailbox.Post(() => CloseFormerRoute(route)),
+                        null,
+                        LeaderForwardingOptions.FormerLeaderTimeout,
+                        Timeout.InfiniteTimeSpan
+                    )
+                );
                 return;
             }
         }
@@ -330,6 +371,7 @@ internal static partial class ForwardingLog
         EventId = 207,
         EventName = "LeaderFound",
         Level = LogLevel.Debug,
-        Message = "Calls for the leader are now forwarded to {NodeId} at {Address}")]
+        Message = "Calls for the leader are now forwarded to {NodeId} at {Address}"
+    )]
     public static partial void Leader(ILogger logger, string nodeId, string address);
 }

@@ -36,7 +36,8 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
                 await forward(this);
                 return;
             }
-            catch (Exception e) when (IsLossOfLeader(e) && owner.ServesSessionOf(context) && !context.CancellationToken.IsCancellationRequested)
+            catch (Exception e)
+                when (IsLossOfLeader(e) && owner.ServesSessionOf(context) && !context.CancellationToken.IsCancellationRequested)
             {
                 // The readers of these subscriptions were connected to the former leader.
                 foreach (string id in _open.ToArray())

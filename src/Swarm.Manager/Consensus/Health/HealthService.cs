@@ -25,7 +25,10 @@ internal sealed class HealthService : Api.Health.HealthBase
     /// </summary>
     public const string ControlApi = "ControlAPI";
 
-    private readonly ConcurrentDictionary<string, Func<Serving>> _parts = new(StringComparer.Ordinal) { [""] = static () => Serving.Serving };
+    private readonly ConcurrentDictionary<string, Func<Serving>> _parts = new(StringComparer.Ordinal)
+    {
+        [""] = static () => Serving.Serving,
+    };
 
     /// <summary>Sets the status of a component.</summary>
     /// <param name="part">The name of the component.</param>

@@ -37,7 +37,12 @@ internal static class KeyEncryption
         try
         {
             aes.Decrypt(
-                encryptedText[..NonceBytes], encryptedText.Slice(NonceBytes, text.Length), encryptedText[(NonceBytes + text.Length)..], text, associated);
+                encryptedText[..NonceBytes],
+                encryptedText.Slice(NonceBytes, text.Length),
+                encryptedText[(NonceBytes + text.Length)..],
+                text,
+                associated
+            );
             return text;
         }
         catch (AuthenticationTagMismatchException)

@@ -61,7 +61,10 @@ internal static class KeyFile
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
         int length = BinaryPrimitives.ReadInt32LittleEndian(file[24..]);
-        if (length != file.Length - HeaderBytes - HashBytes || !SHA256.HashData(file[..^HashBytes]).AsSpan().SequenceEqual(file[^HashBytes..]))
+        if (
+            length != file.Length - HeaderBytes - HashBytes
+            || !SHA256.HashData(file[..^HashBytes]).AsSpan().SequenceEqual(file[^HashBytes..])
+        )
         {
             throw Damaged(path, "its checksum is wrong");
         }
@@ -71,7 +74,8 @@ internal static class KeyFile
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{path} has format version {version}, but this program supports only version {FormatVersion}. "
-                    + "Start the newer program that wrote the file");
+                    + "Start the newer program that wrote the file"
+            );
         }
 
         ReadOnlySpan<byte> body = file.Slice(HeaderBytes, length);
@@ -86,7 +90,8 @@ internal static class KeyFile
             throw new ManagerLockedException(path, isKeyWrong: false);
         }
 
-        byte[] plain = KeyEncryption.Decrypt(unlockKey.Bytes, body, file[..HeaderBytes]) ?? throw new ManagerLockedException(path, isKeyWrong: true);
+        byte[] plain = KeyEncryption.Decrypt(unlockKey.Bytes, body, file[..HeaderBytes])
+            ?? throw new ManagerLockedException(path, isKeyWrong: true);
         return ParseKeys(plain, path, unlockKey, BinaryPrimitives.ReadUInt64LittleEndian(file[16..]));
     }
 
@@ -107,9 +112,11 @@ internal static class KeyFile
         return new KeyRing(keys, unlockKey, version);
     }
 
-    private static SwarmException Damaged(string path, string what) => new(
-        SwarmErrorCode.FailedPrecondition,
-        $"the key file of this manager, {path}, is damaged: {what}. Restore it from a backup of the state directory. "
-        + "Without this file, the log cannot be read. If a majority of the other managers is running, you can also remove this manager "
-        + "from the cluster, delete its state directory and join again. No data is lost then");
+    private static SwarmException Damaged(string path, string what) =>
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"the key file of this manager, {path}, is damaged: {what}. Restore it from a backup of the state directory. "
+                + "Without this file, the log cannot be read. If a majority of the other managers is running, you can also remove this manager "
+                + "from the cluster, delete its state directory and join again. No data is lost then"
+        );
 }

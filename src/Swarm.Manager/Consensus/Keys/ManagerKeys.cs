@@ -78,7 +78,12 @@ public sealed class ManagerKeys : IDisposable
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged, or has a newer format. The
     /// message says what to do.</exception>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
-    public static ManagerKeys Open(string directory, UnlockKey? unlockKey = null, IBlockFileSystem? files = null, IRandomBytes? random = null)
+    public static ManagerKeys Open(
+        string directory,
+        UnlockKey? unlockKey = null,
+        IBlockFileSystem? files = null,
+        IRandomBytes? random = null
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         files ??= SystemBlockFileSystem.Instance;
@@ -112,7 +117,9 @@ public sealed class ManagerKeys : IDisposable
         ArgumentException.ThrowIfNullOrEmpty(directory);
         files ??= SystemBlockFileSystem.Instance;
         string path = System.IO.Path.Combine(directory, FileName);
-        return Read(path, unlockKey, files) is { } found ? new ManagerKeys(path, found, files, SystemRandomBytes.Instance, readOnly: true) : null;
+        return Read(path, unlockKey, files) is { } found
+            ? new ManagerKeys(path, found, files, SystemRandomBytes.Instance, readOnly: true)
+            : null;
     }
 
     /// <summary>
@@ -147,12 +154,15 @@ public sealed class ManagerKeys : IDisposable
         lock (_lock)
         {
             KeyRing ring = _ring;
-            Save(ring.CanAddKey
-                ? ring.WithNewKey(DataKey.Create(_random, ring.Keys))
-                : throw new SwarmException(
-                    SwarmErrorCode.ResourceExhausted,
-                    $"{ring.Keys.Count} data keys are in use, which is the maximum. "
-                        + "Wait until a new snapshot replaces the log entries that use the old keys"));
+            Save(
+                ring.CanAddKey
+                    ? ring.WithNewKey(DataKey.Create(_random, ring.Keys))
+                    : throw new SwarmException(
+                        SwarmErrorCode.ResourceExhausted,
+                        $"{ring.Keys.Count} data keys are in use, which is the maximum. "
+                            + "Wait until a new snapshot replaces the log entries that use the old keys"
+                    )
+            );
         }
     }
 

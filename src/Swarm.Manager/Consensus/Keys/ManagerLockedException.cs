@@ -8,37 +8,33 @@ public sealed class ManagerLockedException : Exception
     /// <param name="file">The path of the encrypted key file.</param>
     /// <param name="isKeyWrong">True if a wrong key was given. False if no key was given.</param>
     public ManagerLockedException(string file, bool isKeyWrong)
-        : base(isKeyWrong
-            ? $"this manager is locked, and the given unlock key cannot decrypt {file}. Use the unlock key that was valid when this "
-              + "manager last ran. If the key was changed since then, use the previous key. If no key works, the file was changed: "
-              + "restore it from a backup"
-            : $"this manager is locked: {file} is encrypted. Start it with the unlock key "
-              + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.UnlockKey). "
-              + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager")
+        : base(
+            isKeyWrong
+                ? $"this manager is locked, and the given unlock key cannot decrypt {file}. Use the unlock key that was valid when this "
+                    + "manager last ran. If the key was changed since then, use the previous key. If no key works, the file was changed: "
+                    + "restore it from a backup"
+                : $"this manager is locked: {file} is encrypted. Start it with the unlock key "
+                    + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.UnlockKey). "
+                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager"
+        )
     {
         File = file;
         IsKeyWrong = isKeyWrong;
     }
 
     /// <summary>Creates the exception without a message.</summary>
-    public ManagerLockedException()
-    {
-    }
+    public ManagerLockedException() { }
 
     /// <summary>Creates the exception with a message.</summary>
     /// <param name="message">The message.</param>
     public ManagerLockedException(string message)
-        : base(message)
-    {
-    }
+        : base(message) { }
 
     /// <summary>Creates the exception with a message and a cause.</summary>
     /// <param name="message">The message.</param>
     /// <param name="innerException">The cause.</param>
     public ManagerLockedException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
+        : base(message, innerException) { }
 
     /// <summary>The path of the encrypted key file.</summary>
     public string File { get; } = "";

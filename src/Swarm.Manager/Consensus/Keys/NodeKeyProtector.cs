@@ -59,8 +59,8 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
         }
 
         uint id = BinaryPrimitives.ReadUInt32LittleEndian(payload.AsSpan(1));
-        DataKey key = now.Keys.FirstOrDefault(k => k.Id == id) ?? throw Unreadable(
-            $"its data key {id} is not in the key file of this manager");
+        DataKey key = now.Keys.FirstOrDefault(k => k.Id == id)
+            ?? throw Unreadable($"its data key {id} is not in the key file of this manager");
         byte[] text = KeyEncryption.Decrypt(key.Derive(Purpose), payload.AsSpan(HeaderBytes), payload.AsSpan(0, HeaderBytes))
             ?? throw Unreadable("it was changed since it was written");
         Volatile.Write(ref _usedKey, id);
@@ -68,8 +68,10 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
         return ByteString.CopyFrom(text);
     }
 
-    private static SwarmException Unreadable(string why) => new(
-        SwarmErrorCode.FailedPrecondition,
-        $"an encrypted private key cannot be decrypted: {why}. "
-            + "Restore the complete state directory from one backup, or delete it and join again");
+    private static SwarmException Unreadable(string why) =>
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"an encrypted private key cannot be decrypted: {why}. "
+                + "Restore the complete state directory from one backup, or delete it and join again"
+        );
 }

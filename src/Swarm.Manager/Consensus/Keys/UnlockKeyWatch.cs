@@ -130,7 +130,8 @@ internal static partial class KeysLog
     [LoggerMessage(
         EventId = 208,
         Level = LogLevel.Error,
-        Message = "The unlock key of the cluster could not be written to {File}: {Reason}. The next change of the cluster tries again")]
+        Message = "The unlock key of the cluster could not be written to {File}: {Reason}. The next change of the cluster tries again"
+    )]
     public static partial void UnlockKeyNotApplied(ILogger logger, string file, string reason, Exception cause);
 }
 

@@ -34,7 +34,8 @@ internal sealed class JoiningManager : IAsyncDisposable
         _transport = new RaftTransport(noMembers, connector, mailbox, mailbox);
         var health = new HealthService();
         health.SetStatus(HealthService.Raft, HealthCheckResponse.Types.ServingStatus.Serving);
-        string version = typeof(JoiningManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
+        string version = typeof(JoiningManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion
+            ?? "";
         Services =
         [
             Health.BindService(health),
@@ -64,7 +65,11 @@ internal sealed class JoiningManager : IAsyncDisposable
     /// not locked. <c>Version</c> is the version of the cluster object that contained the key.</returns>
     /// <exception cref="SwarmException">The manager rejected the request, or did not respond. The message contains the reason.</exception>
     public async Task<(JoinResponse Joined, UnlockKey? Key, ulong Version)> JoinAsync(
-        string manager, string ownAddress, TimeSpan timeout, CancellationToken cancellationToken)
+        string manager,
+        string ownAddress,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         await using IRpcConnection connection = _connector.Connect(manager, SwarmRoleNames.Manager);
         bool isJoining = false;
@@ -73,10 +78,14 @@ internal sealed class JoiningManager : IAsyncDisposable
             // Get the key before joining. If there are SwarmKit managers, this manager counts as a voter after the join, although it is not
             // running yet. So the cluster may have no majority, and no leader that could return the key.
             GetUnlockKeyResponse key = await new CA.CAClient(connection.Invoker).GetUnlockKeyAsync(
-                new GetUnlockKeyRequest(), CreateCallOptions(timeout, cancellationToken));
+                new GetUnlockKeyRequest(),
+                CreateCallOptions(timeout, cancellationToken)
+            );
             isJoining = true;
             JoinResponse joined = await new RaftMembership.RaftMembershipClient(connection.Invoker).JoinAsync(
-                new JoinRequest { Addr = ownAddress }, CreateCallOptions(timeout, cancellationToken));
+                new JoinRequest { Addr = ownAddress },
+                CreateCallOptions(timeout, cancellationToken)
+            );
             _mayHaveJoined = true;
             return (joined, key.UnlockKey.IsEmpty ? null : UnlockKey.FromBytes(key.UnlockKey.Span), key.Version?.Index ?? 0);
         }
@@ -92,11 +101,19 @@ internal sealed class JoiningManager : IAsyncDisposable
 
     // Our managers send the exact error code. A manager that stops during the call responds with Unavailable, but the leader may have added
     // this manager. SwarmKit managers only send a status code.
-    private static bool IsRejection(RpcException error) => RpcErrors.WasNotSent(error)
-        || (error.Trailers.GetValue(RpcErrors.CodeTrailer) is not null
-            ? RpcErrors.ToSwarmException(error).Code is not (SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Unavailable)
-            : error.StatusCode is StatusCode.FailedPrecondition or StatusCode.InvalidArgument or StatusCode.PermissionDenied
-                or StatusCode.Unauthenticated or StatusCode.NotFound or StatusCode.Unimplemented);
+    private static bool IsRejection(RpcException error) =>
+        RpcErrors.WasNotSent(error)
+        || (
+            error.Trailers.GetValue(RpcErrors.CodeTrailer) is not null
+                ? RpcErrors.ToSwarmException(error).Code is not (SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Unavailable)
+                : error.StatusCode
+                    is StatusCode.FailedPrecondition
+                        or StatusCode.InvalidArgument
+                        or StatusCode.PermissionDenied
+                        or StatusCode.Unauthenticated
+                        or StatusCode.NotFound
+                        or StatusCode.Unimplemented
+        );
 
     private CallOptions CreateCallOptions(TimeSpan timeout, CancellationToken cancellationToken) =>
         new(deadline: _time.GetUtcNow().UtcDateTime + timeout, cancellationToken: cancellationToken);

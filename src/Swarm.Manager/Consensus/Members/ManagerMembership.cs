@@ -29,8 +29,8 @@ internal sealed class ManagerMembership : IManagerMembership
     // A learner can vote if it lacks at most this number of committed entries.
     private const ulong MaxMissingEntries = 1000;
 
-    private const string NoQuorum = "after this change, too few managers would be reachable for a majority. "
-        + "First restart the managers that are not reachable";
+    private const string NoQuorum =
+        "after this change, too few managers would be reachable for a majority. " + "First restart the managers that are not reachable";
 
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
     private readonly StoreWriter _writer;
@@ -49,7 +49,14 @@ internal sealed class ManagerMembership : IManagerMembership
     /// <param name="connector">Connects to new managers, to check their address.</param>
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="seed">Seed for the Raft ids of new members.</param>
-    public ManagerMembership(StoreWriter writer, RaftNode node, RaftMemberTable members, IRpcConnector connector, Mailbox mailbox, ulong seed)
+    public ManagerMembership(
+        StoreWriter writer,
+        RaftNode node,
+        RaftMemberTable members,
+        IRpcConnector connector,
+        Mailbox mailbox,
+        ulong seed
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(node);
@@ -70,31 +77,33 @@ internal sealed class ManagerMembership : IManagerMembership
     /// <summary>Called after a new manager replaced a member that can never return. The text is the id of the new manager's node.</summary>
     internal Action<RaftMember, string> Replaced { get; init; } = static (_, _) => { };
 
-    public Task<RaftMember> AddAsync(string nodeId, string address) => RunExclusiveAsync(async () =>
-    {
-        CheckIsManager(nodeId);
-        RaftMember? known = _members.FindByNode(nodeId);
-        if (known is not null && await HasLostLogAsync(known, address))
+    public Task<RaftMember> AddAsync(string nodeId, string address) =>
+        RunExclusiveAsync(async () =>
         {
-            // The member lost its vote and the entries that it acknowledged. With its old id, it could vote twice, or committed entries
-            // could be lost. So it gets a new id.
-            await AppendAsync("raft.remove", RaftMemberTable.CreateRemoval(known));
-            known = null;
-        }
+            CheckIsManager(nodeId);
+            RaftMember? known = _members.FindByNode(nodeId);
+            if (known is not null && await HasLostLogAsync(known, address))
+            {
+                // The member lost its vote and the entries that it acknowledged. With its old id, it could vote twice, or committed entries
+                // could be lost. So it gets a new id.
+                await AppendAsync("raft.remove", RaftMemberTable.CreateRemoval(known));
+                known = null;
+            }
 
-        if (known is null)
-        {
-            return await AddNewAsync(nodeId, address);
-        }
+            if (known is null)
+            {
+                return await AddNewAsync(nodeId, address);
+            }
 
-        return known.Addr == address
-            ? known
-            : await StoreAsync(ConfChangeType.UpdateNode, known.RaftId, nodeId, address, await _probe.IsNativeAsync(nodeId, address));
-    });
+            return known.Addr == address
+                ? known
+                : await StoreAsync(ConfChangeType.UpdateNode, known.RaftId, nodeId, address, await _probe.IsNativeAsync(nodeId, address));
+        });
 
     public Task RemoveAsync(ulong id, bool force = false) => RunExclusiveAsync(() => RemoveMemberAsync(id, force));
 
-    public Task<bool> TransferLeadershipAsync() => RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
+    public Task<bool> TransferLeadershipAsync() =>
+        RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
 
     private void CheckIsManager(string nodeId)
     {
@@ -102,14 +111,17 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} must not become a manager: it was demoted or removed. To promote it, run 'swarmctl node promote {nodeId}' first");
+                $"node {nodeId} must not become a manager: it was demoted or removed. To promote it, run 'swarmctl node promote {nodeId}' first"
+            );
         }
 
         if (node.Role != NodeRole.Manager)
         {
             // The node still has its old manager certificate. When it gets its worker certificate, it stops its manager part.
             throw new SwarmException(
-                SwarmErrorCode.Unavailable, $"node {nodeId} was demoted and promoted again. It must first renew its certificate");
+                SwarmErrorCode.Unavailable,
+                $"node {nodeId} was demoted and promoted again. It must first renew its certificate"
+            );
         }
     }
 
@@ -120,7 +132,8 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first");
+                $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first"
+            );
         }
 
         bool isNative = await _probe.IsNativeAsync(nodeId, address);
@@ -129,7 +142,8 @@ internal sealed class ManagerMembership : IManagerMembership
             // If a SwarmKit manager becomes the leader, it never lets a learner vote.
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"node {joining} is still becoming a manager. Try again when it runs, or first run 'swarmctl node demote {joining}'");
+                $"node {joining} is still becoming a manager. Try again when it runs, or first run 'swarmctl node demote {joining}'"
+            );
         }
 
         await RemoveFormerAsync(nodeId, address, isNative);
@@ -139,7 +153,12 @@ internal sealed class ManagerMembership : IManagerMembership
 
     private async Task<RaftMember> StoreAsync(ConfChangeType type, ulong id, string nodeId, string address, bool isNative)
     {
-        var member = new RaftMember { RaftId = id, NodeId = nodeId, Addr = address };
+        var member = new RaftMember
+        {
+            RaftId = id,
+            NodeId = nodeId,
+            Addr = address,
+        };
         await AppendAsync("raft.add", new ConfChange(type, id, member.ToByteArray()));
         if (isNative)
         {
@@ -175,7 +194,8 @@ internal sealed class ManagerMembership : IManagerMembership
             await TransferLeadershipAsync(status);
             throw new SwarmException(
                 SwarmErrorCode.NotLeader,
-                "this manager has transferred its leadership so that it can be removed. Send the request to the new leader");
+                "this manager has transferred its leadership so that it can be removed. Send the request to the new leader"
+            );
         }
 
         if (isVoter && keepsMajority && AreOthersNative())
@@ -192,26 +212,29 @@ internal sealed class ManagerMembership : IManagerMembership
 
     /// <summary>Lets a new manager vote, if it is running and has received the log.</summary>
     /// <returns>True if the manager can vote now, or is no longer a member. False if it is not ready yet.</returns>
-    internal Task<bool> TryAddVoteAsync(string nodeId) => RunExclusiveAsync(async () =>
-    {
-        RaftStatus status = await _node.GetStatusAsync();
-        if (_members.FindByNode(nodeId) is not { } member || !status.Configuration.Learners.Contains(member.RaftId))
+    internal Task<bool> TryAddVoteAsync(string nodeId) =>
+        RunExclusiveAsync(async () =>
         {
+            RaftStatus status = await _node.GetStatusAsync();
+            if (_members.FindByNode(nodeId) is not { } member || !status.Configuration.Learners.Contains(member.RaftId))
+            {
+                return true;
+            }
+
+            if (
+                !MembershipRules.CanVote(status, member.RaftId, MaxMissingEntries)
+                || !await KeepsMajorityAsync(status, ConfChangeType.AddNode, member)
+            )
+            {
+                return false;
+            }
+
+            await AppendAsync("raft.vote", new ConfChange(ConfChangeType.AddNode, member.RaftId, member.ToByteArray()));
             return true;
-        }
-
-        if (!MembershipRules.CanVote(status, member.RaftId, MaxMissingEntries) || !await KeepsMajorityAsync(status, ConfChangeType.AddNode, member))
-        {
-            return false;
-        }
-
-        await AppendAsync("raft.vote", new ConfChange(ConfChangeType.AddNode, member.RaftId, member.ToByteArray()));
-        return true;
-    });
+        });
 
     // SwarmKit managers do not support learners.
-    private bool AreOthersNative() =>
-        _members.All.All(m => m.RaftId == _node.Id || _members.Find(m.RaftId)?.Kind == RaftPeerKind.Native);
+    private bool AreOthersNative() => _members.All.All(m => m.RaftId == _node.Id || _members.Find(m.RaftId)?.Kind == RaftPeerKind.Native);
 
     // A manager that responded in the last election timeout can have lost its disk since then. So it must also store a new entry.
     private async Task<bool> KeepsMajorityAsync(RaftStatus status, ConfChangeType change, RaftMember changed)
@@ -257,7 +280,8 @@ internal sealed class ManagerMembership : IManagerMembership
                 },
                 null,
                 2 * _node.ElectionTimeout,
-                Timeout.InfiniteTimeSpan);
+                Timeout.InfiniteTimeSpan
+            );
             await ended.Task;
             return inTime;
         }
@@ -278,7 +302,8 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.OutcomeUnknown,
-                $"the membership change was not completed within {GoDuration.Format(ChangeTimeout)}. It may still complete later");
+                $"the membership change was not completed within {GoDuration.Format(ChangeTimeout)}. It may still complete later"
+            );
         }
     }
 
@@ -292,8 +317,11 @@ internal sealed class ManagerMembership : IManagerMembership
         }
 
         RaftStatus status = await _node.GetStatusAsync();
-        if (former.RaftId == _node.Id || MembershipRules.IsActive(status, former.RaftId)
-            || _writer.Committed.Get<Node>(former.NodeId) is { Status.State: not NodeStatus.Types.State.Down })
+        if (
+            former.RaftId == _node.Id
+            || MembershipRules.IsActive(status, former.RaftId)
+            || _writer.Committed.Get<Node>(former.NodeId) is { Status.State: not NodeStatus.Types.State.Down }
+        )
         {
             if (!isNative)
             {
@@ -302,7 +330,8 @@ internal sealed class ManagerMembership : IManagerMembership
 
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"until a moment ago, {address} was the address of manager {former.NodeId}. Wait until that node is DOWN");
+                $"until a moment ago, {address} was the address of manager {former.NodeId}. Wait until that node is DOWN"
+            );
         }
 
         await _writer.SubmitAsync("node.replaced", tx => RoleManager.Demote(tx, former.NodeId));
@@ -317,7 +346,9 @@ internal sealed class ManagerMembership : IManagerMembership
     {
         RaftStatus status = await _node.GetStatusAsync();
         bool isNeeded = status.Configuration.Voters.Count <= 2 && status.Configuration.Voters.Contains(member.RaftId);
-        return member.RaftId != _node.Id && !isNeeded && status.Members.Any(m => m.Id == member.RaftId && m.Match > 0)
+        return member.RaftId != _node.Id
+            && !isNeeded
+            && status.Members.Any(m => m.Id == member.RaftId && m.Match > 0)
             && await _probe.HasNoLogAsync(member, address);
     }
 
@@ -334,25 +365,30 @@ internal sealed class ManagerMembership : IManagerMembership
         }
     }
 
-    private Task<T> RunExclusiveAsync<T>(Func<Task<T>> work) => _mailbox.RunAsync(async () =>
-    {
-        Task before = _lastChange;
-        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _lastChange = done.Task;
-        await before;
-        try
+    private Task<T> RunExclusiveAsync<T>(Func<Task<T>> work) =>
+        _mailbox.RunAsync(async () =>
         {
-            return _writer.IsLeading ? await work() : throw new SwarmException(SwarmErrorCode.NotLeader, "this manager is not the leader");
-        }
-        catch (RaftException e)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.Unavailable,
-                $"the Raft node of this manager has stopped ({e.Message}). Try another manager", e);
-        }
-        finally
-        {
-            done.SetResult();
-        }
-    });
+            Task before = _lastChange;
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _lastChange = done.Task;
+            await before;
+            try
+            {
+                return _writer.IsLeading
+                    ? await work()
+                    : throw new SwarmException(SwarmErrorCode.NotLeader, "this manager is not the leader");
+            }
+            catch (RaftException e)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    $"the Raft node of this manager has stopped ({e.Message}). Try another manager",
+                    e
+                );
+            }
+            finally
+            {
+                done.SetResult();
+            }
+        });
 }

@@ -28,17 +28,22 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         try
         {
             HealthCheckResponse answer = await new Health.HealthClient(connection.Invoker).CheckAsync(
-                new HealthCheckRequest { Service = HealthService.Raft }, deadline: deadline);
+                new HealthCheckRequest { Service = HealthService.Raft },
+                deadline: deadline
+            );
             if (answer.Status != HealthCheckResponse.Types.ServingStatus.Serving)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"the manager at {address} responds, but its Raft service is not ready ({answer.Status}). "
-                        + "Check the log of that manager");
+                        + "Check the log of that manager"
+                );
             }
 
             Api.Ext.CapabilitiesResponse can = await new Api.Ext.Peer.PeerClient(connection.Invoker).CapabilitiesAsync(
-                new Api.Ext.CapabilitiesRequest(), deadline: deadline);
+                new Api.Ext.CapabilitiesRequest(),
+                deadline: deadline
+            );
             return can.Features.Contains(RaftTransport.LinkFeature);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
@@ -52,7 +57,8 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
                 SwarmErrorCode.DeadlineExceeded,
                 $"the new manager did not respond at {address} within {Timeout.TotalSeconds:0.###} s. "
                     + "Check that the other managers can reach this address",
-                e);
+                e
+            );
         }
         catch (RpcException e)
         {
@@ -60,7 +66,8 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
                 SwarmErrorCode.FailedPrecondition,
                 $"the new manager cannot be reached at {address}: {RpcErrors.ToSwarmException(e).Message}. "
                     + "Set an address that the other managers can reach",
-                e);
+                e
+            );
         }
     }
 
@@ -70,7 +77,10 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         await using IRpcConnection connection = connector.Connect(address, member.NodeId);
         try
         {
-            await new Api.Raft.RaftClient(connection.Invoker).ResolveAddressAsync(new ResolveAddressRequest { RaftId = member.RaftId }, deadline: Deadline);
+            await new Api.Raft.RaftClient(connection.Invoker).ResolveAddressAsync(
+                new ResolveAddressRequest { RaftId = member.RaftId },
+                deadline: Deadline
+            );
             return false;
         }
         catch (RpcException e)

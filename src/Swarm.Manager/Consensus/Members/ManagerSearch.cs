@@ -74,7 +74,10 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
 
         DateTimeOffset now = mailbox.Time.GetUtcNow();
         DateTimeOffset since = _missingSince ??= now;
-        if (now - since >= ElectionTimeouts * consensus.Node.ElectionTimeout && (now >= _nextSearch || (!hasLeader && _leaderSearch is null)))
+        if (
+            now - since >= ElectionTimeouts * consensus.Node.ElectionTimeout
+            && (now >= _nextSearch || (!hasLeader && _leaderSearch is null))
+        )
         {
             if (!hasLeader)
             {
@@ -106,16 +109,21 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         try
         {
             IReadOnlyList<string> known = await consensus.FindManagers(_stopping.Token);
-            IEnumerable<string> members = consensus.Members.All
-                .Where(m => m.RaftId != consensus.RaftId)
+            IEnumerable<string> members = consensus
+                .Members.All.Where(m => m.RaftId != consensus.RaftId)
                 .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? "");
 
             // Start all calls before the first result. An unreachable address must not delay the others.
-            Task<IReadOnlyList<string>>[] calls = [.. members.Concat(_received).Concat(known)
-                .Where(a => a.Length > 0 && a != address)
-                .Distinct(StringComparer.Ordinal)
-                .Take(MaxAddresses)
-                .Select(ExchangeAsync)];
+            Task<IReadOnlyList<string>>[] calls =
+            [
+                .. members
+                    .Concat(_received)
+                    .Concat(known)
+                    .Where(a => a.Length > 0 && a != address)
+                    .Distinct(StringComparer.Ordinal)
+                    .Take(MaxAddresses)
+                    .Select(ExchangeAsync),
+            ];
             var received = new SortedSet<string>(StringComparer.Ordinal);
             foreach (Task<IReadOnlyList<string>> call in calls)
             {
@@ -144,14 +152,18 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
             DateTime deadline = mailbox.Time.GetUtcNow().UtcDateTime + ManagerProbe.Timeout;
             var options = new CallOptions(deadline: deadline, cancellationToken: _stopping.Token);
             ExchangeResponse response = await new ManagerLocator.ManagerLocatorClient(connection.Invoker).ExchangeAsync(
-                new ExchangeRequest { RaftId = consensus.RaftId, Addr = address }, options);
+                new ExchangeRequest { RaftId = consensus.RaftId, Addr = address },
+                options
+            );
             OnResponse(response);
             return [.. response.Managers];
         }
         catch (RpcException e)
         {
-            if (RpcErrors.IsNodeRemovedError(RpcErrors.ToErrorCode(e.StatusCode), e.Status.Detail)
-                && consensus.Members.All.FirstOrDefault(m => consensus.Members.Find(m.RaftId)?.Address == at) is { } member)
+            if (
+                RpcErrors.IsNodeRemovedError(RpcErrors.ToErrorCode(e.StatusCode), e.Status.Detail)
+                && consensus.Members.All.FirstOrDefault(m => consensus.Members.Find(m.RaftId)?.Address == at) is { } member
+            )
             {
                 consensus.Members.ReportRemoved(member.RaftId, withNode: true);
             }

@@ -26,7 +26,13 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     private bool _disposed;
 
     public ManagerStatusUpdater(
-        ManagerStatusList statuses, ManagerConsensus consensus, StoreWriter writer, ILeaderResolver leaders, Mailbox mailbox, ILogger logger)
+        ManagerStatusList statuses,
+        ManagerConsensus consensus,
+        StoreWriter writer,
+        ILeaderResolver leaders,
+        Mailbox mailbox,
+        ILogger logger
+    )
     {
         _quorum = new QuorumMonitor(consensus, writer, mailbox.Time, logger);
         (_statuses, _consensus, _writer, _leaders, _mailbox) = (statuses, consensus, writer, leaders, mailbox);
@@ -67,12 +73,18 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
             ulong leader = _consensus.Node.Leader;
             _quorum.Check(leader != 0 || !_consensus.IsStarted);
             IReadOnlyList<ulong> learners = _consensus.Node.Members.Learners;
-            _statuses.Set([.. _consensus.Members.All.Select(m => new ManagerMember(
-                m.NodeId, m.Addr, m.RaftId == leader && (m.RaftId != _consensus.RaftId || leads),
-                GetReachability(m, learners.Contains(m.RaftId), status), m.RaftId)
-            {
-                IsLearner = learners.Contains(m.RaftId),
-            })]);
+            _statuses.Set([
+                .. _consensus.Members.All.Select(m => new ManagerMember(
+                    m.NodeId,
+                    m.Addr,
+                    m.RaftId == leader && (m.RaftId != _consensus.RaftId || leads),
+                    GetReachability(m, learners.Contains(m.RaftId), status),
+                    m.RaftId
+                )
+                {
+                    IsLearner = learners.Contains(m.RaftId),
+                }),
+            ]);
         }
         catch (RaftException)
         {
@@ -87,8 +99,11 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     // Operators stop the next manager as soon as all managers are reachable. So a manager that cannot vote yet must not look like the others.
     private Reachability GetReachability(RaftMember member, bool isLearner, RaftStatus? status)
     {
-        bool isReachable = member.RaftId == _consensus.RaftId
+        bool isReachable =
+            member.RaftId == _consensus.RaftId
             || (status is null ? !_quorum.IsUnreachable(member.RaftId) : MembershipRules.IsActive(status, member.RaftId));
-        return !isReachable ? Reachability.Unreachable : isLearner ? Reachability.Unknown : Reachability.Reachable;
+        return !isReachable ? Reachability.Unreachable
+            : isLearner ? Reachability.Unknown
+            : Reachability.Reachable;
     }
 }

@@ -143,7 +143,12 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
                 _reportedManagers.Remove(old);
             }
 
-            _reportedManagers[id] = new RaftMember { RaftId = id, NodeId = nodeId, Addr = address };
+            _reportedManagers[id] = new RaftMember
+            {
+                RaftId = id,
+                NodeId = nodeId,
+                Addr = address,
+            };
         }
 
         Changed?.Invoke(this, EventArgs.Empty);
@@ -338,8 +343,15 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     // True for a majority of the members except this member.
-    private bool IsMajority(IEnumerable<KeyValuePair<ulong, bool>> reports) => 2 * reports.Count(s => _members.ContainsKey(s.Key)) > _members.Count - 1;
+    private bool IsMajority(IEnumerable<KeyValuePair<ulong, bool>> reports) =>
+        2 * reports.Count(s => _members.ContainsKey(s.Key)) > _members.Count - 1;
 
     // Removes the status, because it is not part of the replicated state.
-    private static RaftMember WithoutStatus(RaftMember member) => new() { RaftId = member.RaftId, NodeId = member.NodeId, Addr = member.Addr };
+    private static RaftMember WithoutStatus(RaftMember member) =>
+        new()
+        {
+            RaftId = member.RaftId,
+            NodeId = member.NodeId,
+            Addr = member.Addr,
+        };
 }

@@ -48,7 +48,8 @@ internal sealed class RaftMembershipService(ManagerMembership membership, RaftMe
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "a manager can remove only itself from the group. To remove another manager, demote it with 'swarmctl node demote'");
+                "a manager can remove only itself from the group. To remove another manager, demote it with 'swarmctl node demote'"
+            );
         }
 
         await membership.RemoveAsync(id);
@@ -62,11 +63,16 @@ internal sealed class RaftMembershipService(ManagerMembership membership, RaftMe
         if (colon <= 0 || !ushort.TryParse(address.AsSpan(colon + 1), out ushort port) || port == 0)
         {
             throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"'{address}' is not a valid address. Use HOST:PORT, for example 10.0.0.5:4242");
+                SwarmErrorCode.InvalidArgument,
+                $"'{address}' is not a valid address. Use HOST:PORT, for example 10.0.0.5:4242"
+            );
         }
 
-        bool any = IPAddress.TryParse(address.AsSpan(0, colon).Trim("[]"), out IPAddress? host)
+        bool any =
+            IPAddress.TryParse(address.AsSpan(0, colon).Trim("[]"), out IPAddress? host)
             && (host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any));
-        return any && IPEndPoint.TryParse(callerAddress, out IPEndPoint? caller) ? new IPEndPoint(caller.Address, port).ToString() : address;
+        return any && IPEndPoint.TryParse(callerAddress, out IPEndPoint? caller)
+            ? new IPEndPoint(caller.Address, port).ToString()
+            : address;
     }
 }

@@ -80,14 +80,20 @@ internal sealed class ManagerCandidates
 
     /// <summary>Reads all candidates, or only those with a better site than a manager, in the order of the store.</summary>
     public ManagerSite[] Read(bool onlyBetter) =>
-    [
-        .. View.All<Node>().Where(n => (onlyBetter ? _better : _usable).Contains(n.Id) && !_isPaused(n.Id))
-            .Select(static n => new ManagerSite(n, ManagerSite.GetOfferedAddress(n))),
-    ];
+        [
+            .. View.All<Node>()
+                .Where(n => (onlyBetter ? _better : _usable).Contains(n.Id) && !_isPaused(n.Id))
+                .Select(static n => new ManagerSite(n, ManagerSite.GetOfferedAddress(n))),
+        ];
 
     /// <summary>Finds the node as which the machine of a DOWN node has joined again.</summary>
-    public Node? FindSuccessor(Node node) => node.Status?.State != NodeState.Down ? null : ReadMachine(ManagerSite.GetMachine(node))
-        .FirstOrDefault(next => next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerKeeperCore.ChangeDelay));
+    public Node? FindSuccessor(Node node) =>
+        node.Status?.State != NodeState.Down
+            ? null
+            : ReadMachine(ManagerSite.GetMachine(node))
+                .FirstOrDefault(next =>
+                    next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerKeeperCore.ChangeDelay)
+                );
 
     /// <summary>Finds a worker that has a successor.</summary>
     public Node? FindReplacedWorker()
@@ -111,9 +117,12 @@ internal sealed class ManagerCandidates
 
     private void UpdateCandidate(string id, Node? node)
     {
-        ManagerSite? site = node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
+        ManagerSite? site =
+            node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
             && node.Spec.Availability != NodeSpec.Types.Availability.Drain
-            && ManagerSite.GetOfferedAddress(node) is { Length: > 0 } address ? new ManagerSite(node, address) : null;
+            && ManagerSite.GetOfferedAddress(node) is { Length: > 0 } address
+                ? new ManagerSite(node, address)
+                : null;
         bool isUsable = site is not null && (!site.IsLoopback || _sites.All(static s => s.IsLoopback));
         Set(_usable, id, isUsable);
         Set(_better, id, isUsable && _sites.Any(m => site!.Overlap(_sites.Where(other => other != m)) < m.Overlap(_sites)));

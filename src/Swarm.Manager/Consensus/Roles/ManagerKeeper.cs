@@ -24,7 +24,14 @@ internal sealed class ManagerKeeper : IStartable
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="logger">Receives each change with its reason.</param>
     public ManagerKeeper(
-        int wanted, string nodeId, StoreWriter writer, ManagerStatusList statuses, CertificateIssuer issuer, Mailbox mailbox, ILogger logger)
+        int wanted,
+        string nodeId,
+        StoreWriter writer,
+        ManagerStatusList statuses,
+        CertificateIssuer issuer,
+        Mailbox mailbox,
+        ILogger logger
+    )
     {
         (_statuses, _issuer, _logger) = (statuses, issuer, logger);
         _core = new ManagerKeeperCore(wanted, nodeId);
@@ -63,21 +70,25 @@ internal sealed class ManagerKeeper : IStartable
     private void Write(ManagerChange change)
     {
         bool isWritten = false;
-        _reactor.Post("node.managers", tx => isWritten = change.TryApply(tx, _issuer, _statuses.Members), (error, now) =>
-        {
-            bool isApplied = isWritten && error is null;
-            if (isApplied)
+        _reactor.Post(
+            "node.managers",
+            tx => isWritten = change.TryApply(tx, _issuer, _statuses.Members),
+            (error, now) =>
             {
-                Action<ILogger, string, string, string> log = change.Kind switch
+                bool isApplied = isWritten && error is null;
+                if (isApplied)
                 {
-                    ManagerChangeKind.Promote => ConsensusLog.NodePromoted,
-                    ManagerChangeKind.Remove => ConsensusLog.FormerNodeRemoved,
-                    _ => ConsensusLog.NodeDemoted,
-                };
-                log(_logger, change.Node.Id, change.Node.Description?.Hostname ?? "", change.Reason);
-            }
+                    Action<ILogger, string, string, string> log = change.Kind switch
+                    {
+                        ManagerChangeKind.Promote => ConsensusLog.NodePromoted,
+                        ManagerChangeKind.Remove => ConsensusLog.FormerNodeRemoved,
+                        _ => ConsensusLog.NodeDemoted,
+                    };
+                    log(_logger, change.Node.Id, change.Node.Description?.Hostname ?? "", change.Reason);
+                }
 
-            _core.OnWritten(change, isApplied, now);
-        });
+                _core.OnWritten(change, isApplied, now);
+            }
+        );
     }
 }

@@ -206,7 +206,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     }
 
     // Only the status list of a leader says who is reachable. A member that is not a manager means that a demotion is in progress.
-    private bool CanChange(Node[] managers) => _inFlight is null
+    private bool CanChange(Node[] managers) =>
+        _inFlight is null
         && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId)
         && 2 * _members.Count(IsHealthy) > _members.Count(static m => !m.IsLearner)
         && _members.All(m => managers.Any(n => n.Id == m.NodeId));
@@ -214,14 +215,19 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
     {
         Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : candidates.FindSuccessor(node);
-        bool IsLost(Node node) => FindSuccessor(node) is not null
+        bool IsLost(Node node) =>
+            FindSuccessor(node) is not null
             || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ChangeDelay);
 
         Node[] joining = Array.FindAll(managers, n => FindMember(n) is not { IsLearner: false });
         if (joining.Length > 0)
         {
             return Array.Find(joining, IsLost) is { } failed
-                ? new(ManagerChangeKind.CancelPromotion, failed, "its promotion did not complete. Check its log, and that the managers can reach it")
+                ? new(
+                    ManagerChangeKind.CancelPromotion,
+                    failed,
+                    "its promotion did not complete. Check its log, and that the managers can reach it"
+                )
                 : null;
         }
 
@@ -325,8 +331,11 @@ internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string R
     /// <exception cref="SwarmException">A rule rejects the change.</exception>
     public bool TryApply(IStoreTransaction tx, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
-        if (tx.Get<Node>(Node.Id) is not { } node || !node.Equals(Node)
-            || !tx.All<Node>().Where(static n => n.Spec?.DesiredRole == NodeRole.Manager).Select(static n => n.Id).SequenceEqual(Managers))
+        if (
+            tx.Get<Node>(Node.Id) is not { } node
+            || !node.Equals(Node)
+            || !tx.All<Node>().Where(static n => n.Spec?.DesiredRole == NodeRole.Manager).Select(static n => n.Id).SequenceEqual(Managers)
+        )
         {
             return false;
         }

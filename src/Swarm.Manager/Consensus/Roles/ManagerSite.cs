@@ -24,7 +24,8 @@ internal sealed class ManagerSite(Node node, string address)
 
     private readonly string _host = GetHost(address);
     private readonly string _zone = node.Spec?.Annotations?.Labels.GetValueOrDefault(ZoneLabel)
-        ?? node.Description?.Engine?.Labels.GetValueOrDefault(ZoneLabel) ?? "";
+        ?? node.Description?.Engine?.Labels.GetValueOrDefault(ZoneLabel)
+        ?? "";
 
     public Node Node => node;
 
@@ -36,8 +37,11 @@ internal sealed class ManagerSite(Node node, string address)
 
     /// <summary>Gets a key that is equal for a node and its successor: the address and the host name. Empty if the node can have none.</summary>
     public static string GetMachine(Node? node) =>
-        node?.Description?.Hostname is { Length: > 0 } name && GetOfferedAddress(node) is { Length: > 0 } offered
-            && !offered.EndsWith(":0", StringComparison.Ordinal) ? $"{offered} {name.ToUpperInvariant()}" : "";
+        node?.Description?.Hostname is { Length: > 0 } name
+        && GetOfferedAddress(node) is { Length: > 0 } offered
+        && !offered.EndsWith(":0", StringComparison.Ordinal)
+            ? $"{offered} {name.ToUpperInvariant()}"
+            : "";
 
     /// <summary>Checks whether the machine of a node has lost its state directory, and has joined again as another node.</summary>
     /// <param name="former">A node that is DOWN.</param>
@@ -47,13 +51,21 @@ internal sealed class ManagerSite(Node node, string address)
     {
         // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
         DateTimeOffset? joined = next.Meta?.CreatedAt.ToTime();
-        return GetMachine(former) is { Length: > 0 } machine && machine == GetMachine(next)
-            && joined > former.Meta?.CreatedAt.ToTime() && former.Meta?.UpdatedAt.ToTime() - joined < maxOverlap;
+        return GetMachine(former) is { Length: > 0 } machine
+            && machine == GetMachine(next)
+            && joined > former.Meta?.CreatedAt.ToTime()
+            && former.Meta?.UpdatedAt.ToTime() - joined < maxOverlap;
     }
 
     /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>
-    public int Overlap(IEnumerable<ManagerSite> sites) => sites.Where(other => other != this).Sum(other =>
-        (other._host == _host ? MachineWeight : 0) + (HaveSameName(other.Node, node) ? MachineWeight : 0) + (other._zone == _zone ? 1 : 0));
+    public int Overlap(IEnumerable<ManagerSite> sites) =>
+        sites
+            .Where(other => other != this)
+            .Sum(other =>
+                (other._host == _host ? MachineWeight : 0)
+                + (HaveSameName(other.Node, node) ? MachineWeight : 0)
+                + (other._zone == _zone ? 1 : 0)
+            );
 
     /// <summary>Checks whether another site has the same overlap with all sites.</summary>
     public bool IsSameAs(ManagerSite other) =>

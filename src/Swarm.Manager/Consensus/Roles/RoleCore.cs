@@ -217,8 +217,11 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         }
 
         _inProgress.Add(nodeId);
-        Outputs.Add(desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
-            : isDone ? new RoleOutput.AddVote(nodeId) : new RoleOutput.Write(nodeId, desired));
+        Outputs.Add(
+            desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
+            : isDone ? new RoleOutput.AddVote(nodeId)
+            : new RoleOutput.Write(nodeId, desired)
+        );
     }
 }
 

@@ -62,7 +62,9 @@ internal sealed class RoleManager : IAsyncDisposable
     }
 
     private void OnMembersChanged(object? sender, EventArgs e) =>
-        _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.OnMembers([.. _members.All.Select(static m => m.NodeId)], _membership.Learners)));
+        _reactor.Mailbox.Post(() =>
+            _reactor.Step(_ => _core.OnMembers([.. _members.All.Select(static m => m.NodeId)], _membership.Learners))
+        );
 
     private void Execute(ReactorOutput output)
     {
@@ -101,8 +103,10 @@ internal sealed class RoleManager : IAsyncDisposable
     // newer one for a manager: the node crashed before it received that one.
     private static void RenewCertificate(IStoreTransaction tx, string nodeId)
     {
-        if (tx.Get<Node>(nodeId) is { Role: NodeRole.Worker, Certificate: { Role: NodeRole.Manager } issued } node
-            && issued.Status?.State == IssuanceStatus.Types.State.Issued)
+        if (
+            tx.Get<Node>(nodeId) is { Role: NodeRole.Worker, Certificate: { Role: NodeRole.Manager } issued } node
+            && issued.Status?.State == IssuanceStatus.Types.State.Issued
+        )
         {
             tx.Update(node.WithCertificate(issued.WithStatus(new IssuanceStatus { State = IssuanceStatus.Types.State.Rotate })));
         }

@@ -28,7 +28,10 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
             // A removed member gets this information from the group. If its node was removed, too, its certificate is rejected before that.
             Status status = rejected.Status;
             bool withNode = RpcErrors.IsNodeRemovedError(RpcErrors.ToErrorCode(status.StatusCode), status.Detail);
-            if (withNode || (status.StatusCode == StatusCode.NotFound && status.Detail.Contains("member was removed", StringComparison.Ordinal)))
+            if (
+                withNode
+                || (status.StatusCode == StatusCode.NotFound && status.Detail.Contains("member was removed", StringComparison.Ordinal))
+            )
             {
                 Transport.Peers.ReportRemoved(Peer.Id, withNode);
             }
@@ -89,7 +92,9 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
         {
             var client = new Api.Health.HealthClient(peer.Invoker);
             Api.HealthCheckResponse answer = await client.CheckAsync(
-                new Api.HealthCheckRequest { Service = "Raft" }, peer.CreateCallOptions(RaftTransportLimits.HealthTimeout));
+                new Api.HealthCheckRequest { Service = "Raft" },
+                peer.CreateCallOptions(RaftTransportLimits.HealthTimeout)
+            );
             return answer.Status == Api.HealthCheckResponse.Types.ServingStatus.Serving;
         }
         catch (Exception e)

@@ -142,12 +142,14 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
             try
             {
-                await (_kind switch
-                {
-                    RaftPeerKind.Unknown => DetectKindAsync(),
-                    RaftPeerKind.Native => PeerStream.SendAsync(_connection, queue),
-                    _ => _calls.SendNextAsync(queue, isOrdered),
-                });
+                await (
+                    _kind switch
+                    {
+                        RaftPeerKind.Unknown => DetectKindAsync(),
+                        RaftPeerKind.Native => PeerStream.SendAsync(_connection, queue),
+                        _ => _calls.SendNextAsync(queue, isOrdered),
+                    }
+                );
             }
             catch (Exception e)
             {
@@ -170,7 +172,9 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         {
             var client = new Api.Ext.Peer.PeerClient(_connection.Invoker);
             Api.Ext.CapabilitiesResponse can = await client.CapabilitiesAsync(
-                new Api.Ext.CapabilitiesRequest(), _connection.CreateCallOptions(RaftTransportLimits.SendTimeout));
+                new Api.Ext.CapabilitiesRequest(),
+                _connection.CreateCallOptions(RaftTransportLimits.SendTimeout)
+            );
             SetKind(can.Features.Contains(RaftTransport.LinkFeature) ? RaftPeerKind.Native : RaftPeerKind.SwarmKit);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)

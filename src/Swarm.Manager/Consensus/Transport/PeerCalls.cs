@@ -63,8 +63,11 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
         TimeSpan limit = RaftTransportLimits.SendTimeoutOf(PeerQueue.Size(message));
         try
         {
-            using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call =
-                peer.Invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, peer.CreateCallOptions(limit));
+            using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call = peer.Invoker.AsyncClientStreamingCall(
+                RaftMethods.Stream,
+                null,
+                peer.CreateCallOptions(limit)
+            );
             await call.RequestStream.WriteAsync(envelope, CancellationToken.None);
             await call.RequestStream.CompleteAsync();
             await call.ResponseAsync;

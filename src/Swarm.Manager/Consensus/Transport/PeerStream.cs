@@ -12,19 +12,27 @@ internal sealed class PeerStream
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Exception? _error;
 
-    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue) => (_call, _queue) = (call, queue);
+    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue) =>
+        (_call, _queue) = (call, queue);
 
     /// <summary>Sends messages until there are new certificates.</summary>
     /// <exception cref="RpcException">The stream broke.</exception>
     public static async Task SendAsync(GrpcPeerConnection peer, PeerQueue queue)
     {
         int generation = peer.Connection.Generation;
-        using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call =
-            peer.Invoker.AsyncDuplexStreamingCall(RaftMethods.Link, null, new CallOptions(cancellationToken: peer.Stop));
+        using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call = peer.Invoker.AsyncDuplexStreamingCall(
+            RaftMethods.Link,
+            null,
+            new CallOptions(cancellationToken: peer.Stop)
+        );
         var stream = new PeerStream(call, queue);
         stream.Watch();
         using ITimer late = peer.Transport.Mailbox.Time.CreateTimer(
-            static call => ((IDisposable)call!).Dispose(), call, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            static call => ((IDisposable)call!).Dispose(),
+            call,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         while (!peer.Stop.IsCancellationRequested)
         {
             stream.ThrowIfEnded();

@@ -19,14 +19,15 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 {
     /// <summary>Creates the definitions of both services, for a server.</summary>
     public IReadOnlyList<ServerServiceDefinition> Bind() =>
-    [
-        ServerServiceDefinition.CreateBuilder()
-            .AddMethod(RaftMethods.Process, ProcessAsync)
-            .AddMethod(RaftMethods.Stream, StreamAsync)
-            .AddMethod(RaftMethods.Resolve, Resolve)
-            .Build(),
-        ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).Build(),
-    ];
+        [
+            ServerServiceDefinition
+                .CreateBuilder()
+                .AddMethod(RaftMethods.Process, ProcessAsync)
+                .AddMethod(RaftMethods.Stream, StreamAsync)
+                .AddMethod(RaftMethods.Resolve, Resolve)
+                .Build(),
+            ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).Build(),
+        ];
 
     private Task<Api.ProcessRaftMessageResponse> ProcessAsync(RaftEnvelope request, ServerCallContext context)
     {
@@ -51,7 +52,10 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
     }
 
     private async Task LinkAsync(
-        IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchTaken> answers, ServerCallContext context)
+        IAsyncStreamReader<RaftEnvelope> batches,
+        IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+        ServerCallContext context
+    )
     {
         while (await batches.MoveNext(context.CancellationToken))
         {
@@ -115,16 +119,19 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
             foreach (RaftMessageWire wire in chunks.Current.Messages)
             {
                 RaftMessage chunk = wire.ToMessage();
-                if (chunk.Type != MessageType.MsgSnap || chunk.From != first.From
-                    || chunk.Snapshot?.Index != snapshot.Index || chunk.Snapshot.Term != snapshot.Term)
+                if (
+                    chunk.Type != MessageType.MsgSnap
+                    || chunk.From != first.From
+                    || chunk.Snapshot?.Index != snapshot.Index
+                    || chunk.Snapshot.Term != snapshot.Term
+                )
                 {
                     throw new SwarmException(SwarmErrorCode.InvalidArgument, "the chunks of a snapshot must have the same metadata");
                 }
 
                 incoming.Write(wire.SnapshotData.Span);
             }
-        }
-        while (await chunks.MoveNext(context.CancellationToken));
+        } while (await chunks.MoveNext(context.CancellationToken));
         incoming.Complete();
         ConsensusLog.SnapshotReceived(transport.Logger, transport.Peers.Find(first.From)?.NodeId ?? $"{first.From:x}", snapshot.Index);
     }
@@ -148,8 +155,10 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 
         // A new member can send messages before its addition is applied here, so it may still be unknown. Managers never forward other Raft
         // messages.
-        if (context.GetCaller() is { IsLocal: false } caller
-            && (caller.ForwardedBy.Length > 0 || (peers.Find(message.From) is { } peer && caller.NodeId != peer.NodeId)))
+        if (
+            context.GetCaller() is { IsLocal: false } caller
+            && (caller.ForwardedBy.Length > 0 || (peers.Find(message.From) is { } peer && caller.NodeId != peer.NodeId))
+        )
         {
             throw new SwarmException(SwarmErrorCode.PermissionDenied, $"member {message.From:x} is not node {caller.NodeId}");
         }
@@ -163,7 +172,9 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
 
         ConfState members = Member().Members;
-        return members.Voters.Concat(members.VotersOutgoing).Concat(members.Learners)
+        return members
+            .Voters.Concat(members.VotersOutgoing)
+            .Concat(members.Learners)
             .Any(id => peers.Find(id) is { } peer && peer.NodeId == caller.NodeId);
     }
 }

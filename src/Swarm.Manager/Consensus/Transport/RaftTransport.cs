@@ -94,13 +94,13 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     /// <summary>Asks a member whether its Raft service is healthy.</summary>
     /// <returns>False if the service is not healthy, if there is no response in time, or if the member is unknown.</returns>
-    public Task<bool> IsHealthyAsync(ulong id) => Link(id) is { } link
-        ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
+    public Task<bool> IsHealthyAsync(ulong id) =>
+        Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
 
     /// <summary>Checks whether the process of a member seems to have ended: a call fails before its time limit.</summary>
     /// <returns>False if the member is healthy, paused, silent or unknown.</returns>
-    public Task<bool> HasEndedAsync(ulong id) => Link(id) is { } link
-        ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == false) : Task.FromResult(false);
+    public Task<bool> HasEndedAsync(ulong id) =>
+        Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == false) : Task.FromResult(false);
 
     /// <summary>
     /// Closes the connections to members that were removed or have a new address. Call this after each change of the members. New

@@ -10,7 +10,12 @@ internal static class SnapshotSender
 {
     /// <summary>Sends a snapshot. Returns false if the snapshot no longer exists. Then the core will send a newer one.</summary>
     internal static async Task<bool> SendAsync(
-        CallInvoker invoker, RaftMessage message, Func<Stream?> open, RaftTransport owner, CancellationToken stop)
+        CallInvoker invoker,
+        RaftMessage message,
+        Func<Stream?> open,
+        RaftTransport owner,
+        CancellationToken stop
+    )
     {
         // All members share the mailbox of the transport, so a slow disk must not block it.
         Mailbox disk = owner.Disk;
@@ -31,12 +36,25 @@ internal static class SnapshotSender
         }
     }
 
-    private static async Task SendAsync(CallInvoker invoker, RaftMessage message, Stream content, RaftTransport owner, CancellationToken stop)
+    private static async Task SendAsync(
+        CallInvoker invoker,
+        RaftMessage message,
+        Stream content,
+        RaftTransport owner,
+        CancellationToken stop
+    )
     {
-        using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call =
-            invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, new CallOptions(cancellationToken: stop));
+        using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call = invoker.AsyncClientStreamingCall(
+            RaftMethods.Stream,
+            null,
+            new CallOptions(cancellationToken: stop)
+        );
         using ITimer late = owner.Mailbox.Time.CreateTimer(
-            static call => ((IDisposable)call!).Dispose(), call, RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
+            static call => ((IDisposable)call!).Dispose(),
+            call,
+            RaftTransportLimits.SnapshotChunkTimeout,
+            Timeout.InfiniteTimeSpan
+        );
 
         // Only one chunk is in memory at a time. The write copies it, so the buffer can be reused.
         byte[] chunk = new byte[RaftTransportLimits.SnapshotChunkBytes];
@@ -50,7 +68,10 @@ internal static class SnapshotSender
 
             // Only each chunk has a time limit. A large snapshot can take long, as long as it makes progress.
             late.Change(RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
-            await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(message, chunk.AsMemory(0, length))), CancellationToken.None);
+            await call.RequestStream.WriteAsync(
+                new RaftEnvelope(new RaftMessageWire(message, chunk.AsMemory(0, length))),
+                CancellationToken.None
+            );
         }
 
         late.Change(RaftTransportLimits.SnapshotEndTimeout, Timeout.InfiniteTimeSpan);

@@ -153,8 +153,12 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         var running = new List<string>();
         foreach (string id in _markedTasks)
         {
-            if (view.Get<ClusterTask>(id) is { } task && TaskAssignments.IsSentTo(task, nodeId)
-                && task.ObservedState() is >= TaskState.Accepted and <= TaskState.Running && !IsWaitingForDriver(task))
+            if (
+                view.Get<ClusterTask>(id) is { } task
+                && TaskAssignments.IsSentTo(task, nodeId)
+                && task.ObservedState() is >= TaskState.Accepted and <= TaskState.Running
+                && !IsWaitingForDriver(task)
+            )
             {
                 running.Add(id);
                 foreach (DependencyKey key in task.ObservedState() < TaskState.Running ? _dependenciesByTask.GetValueOrDefault(id, []) : [])
@@ -187,14 +191,14 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     }
 
     private void TakeDependencies(IStoreReader view, Page page) =>
-        _markedDependencies.RemoveWhere(key => _useCounts.ContainsKey(key) && page.HasSpace && TakeDependency(view, key, page, force: false));
+        _markedDependencies.RemoveWhere(key =>
+            _useCounts.ContainsKey(key) && page.HasSpace && TakeDependency(view, key, page, force: false)
+        );
 
     // Returns true if no change of this dependency is left to send.
     private bool TakeDependency(IStoreReader view, DependencyKey key, Page page, bool force)
     {
-        IMessage? current = key.Kind == ResourceType.Secret
-            ? secrets?.Find(key.Id) ?? view.Get<Secret>(key.Id)
-            : view.Get<Config>(key.Id);
+        IMessage? current = key.Kind == ResourceType.Secret ? secrets?.Find(key.Id) ?? view.Get<Secret>(key.Id) : view.Get<Config>(key.Id);
         IMessage? sent = _sentDependencies.GetValueOrDefault(key);
         if (ReferenceEquals(current, sent) || (current is not null && sent is not null && SameContent(current, sent)))
         {
@@ -293,12 +297,13 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     private static bool IsRejected(ClusterTask task) =>
         task.ObservedState() == TaskState.Rejected && task.DesiredState <= TaskState.Complete;
 
-    private static bool SameContent(IMessage a, IMessage b) => (a, b) switch
-    {
-        (Secret x, Secret y) => Equals(x.Spec, y.Spec) && x.Internal == y.Internal,
-        (Config x, Config y) => Equals(x.Spec, y.Spec),
-        _ => false,
-    };
+    private static bool SameContent(IMessage a, IMessage b) =>
+        (a, b) switch
+        {
+            (Secret x, Secret y) => Equals(x.Spec, y.Spec) && x.Internal == y.Internal,
+            (Config x, Config y) => Equals(x.Spec, y.Spec),
+            _ => false,
+        };
 
     private static Assignment ToAssignment(IMessage dependency) =>
         dependency is Secret secret ? new Assignment { Secret = secret } : new Assignment { Config = (Config)dependency };
@@ -399,7 +404,8 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         {
             // A user removed the volume by force.
             return sent is { Action: AssignmentChange.Types.AssignmentAction.Update }
-                ? Change(sent.Assignment, AssignmentChange.Types.AssignmentAction.Remove) : null;
+                ? Change(sent.Assignment, AssignmentChange.Types.AssignmentAction.Remove)
+                : null;
         }
 
         return status.State switch

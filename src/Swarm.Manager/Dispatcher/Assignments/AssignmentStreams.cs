@@ -105,8 +105,12 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     /// <summary>Marks a changed task for its node, unless the change does not matter to the node.</summary>
     public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
-        if (before is not null && after is not null && IsSameForNode(before, after)
-            && _byNode.GetValueOrDefault(after.NodeId)?.Set.IsHeld(after.Id) != true)
+        if (
+            before is not null
+            && after is not null
+            && IsSameForNode(before, after)
+            && _byNode.GetValueOrDefault(after.NodeId)?.Set.IsHeld(after.Id) != true
+        )
         {
             return;
         }
@@ -146,15 +150,16 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     public void OnSecretReady(ClusterTask task) => MarkTask(task);
 
     /// <summary>Sends the marked changes, or sets timers to send them later.</summary>
-    public void Flush(IStoreReader view, DateTimeOffset now) => _markedNodes.RemoveWhere(nodeId =>
-    {
-        if (_byNode.TryGetValue(nodeId, out AssignmentStream? stream))
+    public void Flush(IStoreReader view, DateTimeOffset now) =>
+        _markedNodes.RemoveWhere(nodeId =>
         {
-            Flush(stream, view, now);
-        }
+            if (_byNode.TryGetValue(nodeId, out AssignmentStream? stream))
+            {
+                Flush(stream, view, now);
+            }
 
-        return true;
-    });
+            return true;
+        });
 
     /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
     public void OnDrained(long number, IStoreReader view, DateTimeOffset now)
@@ -258,7 +263,8 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         message.Changes.AddRange(changes);
         stream.Busy = true;
         stream.LastSent = now;
-        _nextMessage = (_nextMessage > now - Burst ? _nextMessage : now - Burst)
+        _nextMessage =
+            (_nextMessage > now - Burst ? _nextMessage : now - Burst)
             + TimeSpan.FromSeconds((1 + (changes.Count / ChangesPerMessage)) / options.AssignmentMessagesPerSecond);
         outputs.Send(stream.Number, message);
     }

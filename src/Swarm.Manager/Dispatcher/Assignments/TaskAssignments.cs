@@ -61,7 +61,8 @@ internal static class TaskAssignments
     /// <summary>Checks whether two versions of a task are equal for their node. Ignores the status and the metadata of the store.</summary>
     public static bool SameForNode(ClusterTask a, ClusterTask b) =>
         ReferenceEquals(a, b)
-        || (a.DesiredState == b.DesiredState
+        || (
+            a.DesiredState == b.DesiredState
             && a.NodeId == b.NodeId
             && a.ServiceId == b.ServiceId
             && a.Slot == b.Slot
@@ -74,7 +75,8 @@ internal static class TaskAssignments
             && Same(a.LogDriver, b.LogDriver)
             && Same(a.AssignedGenericResources, b.AssignedGenericResources)
             && Same(a.JobIteration, b.JobIteration)
-            && Same(a.Volumes, b.Volumes));
+            && Same(a.Volumes, b.Volumes)
+        );
 
     // Copies share unchanged fields, so comparing references is usually enough.
     private static bool Same<T>(T? a, T? b)

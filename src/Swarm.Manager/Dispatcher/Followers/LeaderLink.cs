@@ -73,11 +73,17 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
             LeaderRoute? route = leaders.Current;
             try
             {
-                await (route is { IsLocal: false } ? SendAsync(route, command) : writer.SubmitAsync(command.Name, command.Apply, cancellationToken));
+                await (
+                    route is { IsLocal: false }
+                        ? SendAsync(route, command)
+                        : writer.SubmitAsync(command.Name, command.Apply, cancellationToken)
+                );
                 return;
             }
-            catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
-                && reactor.Mailbox.Time.GetElapsedTime(start) < WriteTimeout)
+            catch (SwarmException e)
+                when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
+                    && reactor.Mailbox.Time.GetElapsedTime(start) < WriteTimeout
+                )
             {
                 await leaders.PauseAsync(cancellationToken);
                 cancellationToken.ThrowIfCancellationRequested();
@@ -109,8 +115,9 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
         _link = (reports.Writer, end);
         try
         {
-            using AsyncDuplexStreamingCall<ServedNodeChanges, ServedNodeChangesResponse> call =
-                new ServedNodes.ServedNodesClient(route.Invoker).Report(cancellationToken: end.Token);
+            using AsyncDuplexStreamingCall<ServedNodeChanges, ServedNodeChangesResponse> call = new ServedNodes.ServedNodesClient(
+                route.Invoker
+            ).Report(cancellationToken: end.Token);
             reactor.Step(core.OnLinkOpened);
             _ = SendReportsAsync(reports.Reader, call.RequestStream);
             while (await call.ResponseStream.MoveNext(end.Token))

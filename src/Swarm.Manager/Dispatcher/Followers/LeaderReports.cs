@@ -123,7 +123,7 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
     private void Send()
     {
         var report = new ServedNodeChanges();
-        for (int bytes = 0; bytes < DispatcherOptions.MaxWriteBytes && _changed.TryDequeue(out NodeSession? session);)
+        for (int bytes = 0; bytes < DispatcherOptions.MaxWriteBytes && _changed.TryDequeue(out NodeSession? session); )
         {
             _isQueued.Remove(session);
             ServedNodeChange change = session.TakeChange();

@@ -7,10 +7,14 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service with which the leader receives what followers know about their nodes. Thread-safe.</summary>
-internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, DispatcherCore core, string managerNodeId) : ServedNodes.ServedNodesBase
+internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, DispatcherCore core, string managerNodeId)
+    : ServedNodes.ServedNodesBase
 {
     public override Task Report(
-        IAsyncStreamReader<ServedNodeChanges> requestStream, IServerStreamWriter<ServedNodeChangesResponse> responseStream, ServerCallContext context)
+        IAsyncStreamReader<ServedNodeChanges> requestStream,
+        IServerStreamWriter<ServedNodeChangesResponse> responseStream,
+        ServerCallContext context
+    )
     {
         string managerId = context.GetCaller().NodeId;
         return reactor.ServeAsync(
@@ -18,9 +22,15 @@ internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, Di
             (stream, now) =>
             {
                 core.OpenLink(stream, managerId, now);
-                _ = reactor.ReadAsync(stream, requestStream, (r, time) => core.OnReport(stream, r, writer.Committed.Index, time), context.CancellationToken);
+                _ = reactor.ReadAsync(
+                    stream,
+                    requestStream,
+                    (r, time) => core.OnReport(stream, r, writer.Committed.Index, time),
+                    context.CancellationToken
+                );
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 
     public override async Task<ServedNodeWritesResponse> Write(ServedNodeWrites request, ServerCallContext context)

@@ -34,7 +34,13 @@ internal sealed class NodeDirectory
 
     /// <summary>Starts a leadership term. It writes nothing: all nodes keep their status until they miss their time to connect.</summary>
     public NodeDirectory(
-        DispatcherOptions options, string managerNodeId, Heartbeats heartbeats, DispatcherOutputs outputs, IStoreReader view, DateTimeOffset now)
+        DispatcherOptions options,
+        string managerNodeId,
+        Heartbeats heartbeats,
+        DispatcherOutputs outputs,
+        IStoreReader view,
+        DateTimeOffset now
+    )
     {
         (_outputs, _heartbeats) = (outputs, heartbeats);
         _liveness = new NodeLiveness(options, managerNodeId, heartbeats, outputs);
@@ -132,7 +138,8 @@ internal sealed class NodeDirectory
     }
 
     /// <summary>Processes the result of a write. Ignores results of other writes.</summary>
-    public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now) => _statuses.OnPosted(write, error, view, now);
+    public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now) =>
+        _statuses.OnPosted(write, error, view, now);
 
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(IStoreReader view, DateTimeOffset now)
@@ -140,7 +147,10 @@ internal sealed class NodeDirectory
         foreach (long stream in _silentLinks.TakeDue(now))
         {
             RemoveLink(stream, now);
-            _outputs.Close(stream, new SwarmException(SwarmErrorCode.DeadlineExceeded, "the leader received no report for one heartbeat period"));
+            _outputs.Close(
+                stream,
+                new SwarmException(SwarmErrorCode.DeadlineExceeded, "the leader received no report for one heartbeat period")
+            );
         }
 
         foreach (string nodeId in _liveness.OnTimer(view, now))

@@ -90,7 +90,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         if (entry is not null && task is not null && view.Get<Secret>(entry.SecretId) is { } secret)
         {
             error ??= data.Length is > 0 and < SpecValidator.SecretBytesLimit
-                ? null : $"the driver returned {data.Length} bytes. Use at least 1 and less than {SpecValidator.SecretBytesLimit} bytes";
+                ? null
+                : $"the driver returned {data.Length} bytes. Use at least 1 and less than {SpecValidator.SecretBytesLimit} bytes";
             if (error is null)
             {
                 entry.Value = secret.WithSpec(secret.Spec.WithData(data));
@@ -110,8 +111,11 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     /// <summary>Deletes the data of a task that no longer needs it.</summary>
     public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
-        if ((before ?? after) is { } task && (after is null || !TaskAssignments.NeedsDependencies(after))
-            && _keysByTask.Remove(task.Id, out List<string>? keys))
+        if (
+            (before ?? after) is { } task
+            && (after is null || !TaskAssignments.NeedsDependencies(after))
+            && _keysByTask.Remove(task.Id, out List<string>? keys)
+        )
         {
             foreach (string key in keys)
             {
@@ -172,8 +176,11 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     {
         while (_inFlight.Count < options.MaxSecretRequests && _waiting.TryDequeue(out string? key))
         {
-            if (_entries.TryGetValue(key, out Entry? entry)
-                && view.Get<Secret>(entry.SecretId) is { } secret && view.Get<ClusterTask>(entry.TaskId) is { } task)
+            if (
+                _entries.TryGetValue(key, out Entry? entry)
+                && view.Get<Secret>(entry.SecretId) is { } secret
+                && view.Get<ClusterTask>(entry.TaskId) is { } task
+            )
             {
                 _inFlight.Add(++_lastRequest, key);
                 outputs.Add(new DispatcherOutput.RequestSecret(_lastRequest, secret.Spec, task));

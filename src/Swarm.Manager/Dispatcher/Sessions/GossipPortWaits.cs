@@ -42,11 +42,14 @@ internal sealed class GossipPortWaits(TimeSpan delay)
         }
 
         _notStored.Remove(stored.Id);
-        Node next = stored.WithDescription(description ?? stored.Description)
+        Node next = stored
+            .WithDescription(description ?? stored.Description)
             .WithStatus(new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = addr });
-        if (DockerWorkers.GetGossipAddress(next) is not { } address
+        if (
+            DockerWorkers.GetGossipAddress(next) is not { } address
             || address.Equals(DockerWorkers.GetGossipAddress(stored))
-            || !(DockerWorkers.IsDockerEngine(next) || managers.Any(m => IsOnMachineOf(m.Peer?.Addr ?? "", address))))
+            || !(DockerWorkers.IsDockerEngine(next) || managers.Any(m => IsOnMachineOf(m.Peer?.Addr ?? "", address)))
+        )
         {
             return false;
         }

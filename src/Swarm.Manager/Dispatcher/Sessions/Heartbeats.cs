@@ -40,7 +40,10 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     public void SetPeriod(Cluster? cluster, int nodes)
     {
         TimeSpan period = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
-        period = period <= TimeSpan.Zero ? SwarmDefaults.HeartbeatPeriod : period < MaxPeriod ? period : MaxPeriod;
+        period =
+            period <= TimeSpan.Zero ? SwarmDefaults.HeartbeatPeriod
+            : period < MaxPeriod ? period
+            : MaxPeriod;
         Period = period * Math.Max(1, (double)nodes / NodesForOnePeriod);
         _hasGroups = nodes >= NodesForGroups;
     }
@@ -67,7 +70,8 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     public void OnRestart(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + GetRestartTime(options.HeartbeatGraceMultiplier));
 
     /// <summary>Gets the time for a node that has announced a restart. It is at least a number of periods.</summary>
-    public TimeSpan GetRestartTime(int minPeriods) => Period * minPeriods > options.RestartTimeout ? Period * minPeriods : options.RestartTimeout;
+    public TimeSpan GetRestartTime(int minPeriods) =>
+        Period * minPeriods > options.RestartTimeout ? Period * minPeriods : options.RestartTimeout;
 
     /// <summary>Processes a heartbeat.</summary>
     /// <param name="nodeId">The node.</param>

@@ -61,8 +61,11 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         // A node can have its session from an earlier leadership term, or from another manager. A node that is DOWN must register again.
         bool isUnknown = !_byNode.ContainsKey(node.Id);
         NodeSession session = GetOrAdd(node.Id);
-        if ((isUnknown || (_managers.Count > 1 && !session.IsConnected && session.Id != sessionId))
-            && SwarmId.IsValid(sessionId) && node.Status?.State != NodeStatus.Types.State.Down)
+        if (
+            (isUnknown || (_managers.Count > 1 && !session.IsConnected && session.Id != sessionId))
+            && SwarmId.IsValid(sessionId)
+            && node.Status?.State != NodeStatus.Types.State.Down
+        )
         {
             (session.Id, session.IsLeaving) = (sessionId, false);
         }
@@ -166,8 +169,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     }
 
     /// <summary>Checks whether a node must not get tasks before it has the network keys.</summary>
-    public bool NeedsPortForTasks(string nodeId) =>
-        _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
+    public bool NeedsPortForTasks(string nodeId) => _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
 
     /// <summary>Sends the network keys to a node that had to wait for them.</summary>
     public void EndPortWait(string nodeId, IStoreReader view)
@@ -231,8 +233,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
         if (session.Registrations.Count >= options.MaxRegistrations)
         {
-            throw new SwarmException(
-                SwarmErrorCode.Unavailable, $"node {session.NodeId} exceeded rate limit count of registrations");
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"node {session.NodeId} exceeded rate limit count of registrations");
         }
 
         session.Registrations.Enqueue(now);

@@ -21,7 +21,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         IStoreReader head,
         bool needsIngress,
         IReadOnlyList<NetworkAttachmentConfig> requested,
-        List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)> found)
+        List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)> found
+    )
     {
         if (needsIngress)
         {
@@ -29,7 +30,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
             {
                 return new Shortage(
                     NetworkObjects.Ingress,
-                    "the cluster has no ingress network for published ports. Create an ingress network, or publish the ports in host mode");
+                    "the cluster has no ingress network for published ports. Create an ingress network, or publish the ports in host mode"
+                );
             }
 
             found.Add((ingress, null));
@@ -51,9 +53,12 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         }
 
         AllocatedNetwork? missing = found.Find(static f => !f.Entry.IsAllocated).Entry;
-        return missing is null ? null : new Shortage(
-            missing.Id,
-            waiting.Find(new NumberOwner(ObjectKind.Network, missing.Id))?.Message ?? $"network {missing.Name} has no addresses yet");
+        return missing is null
+            ? null
+            : new Shortage(
+                missing.Id,
+                waiting.Find(new NumberOwner(ObjectKind.Network, missing.Id))?.Message ?? $"network {missing.Name} has no addresses yet"
+            );
     }
 
     /// <summary>Chooses one address of each family that the network has.</summary>
@@ -65,7 +70,13 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
     /// <param name="chosen">Receives the addresses, IPv4 first, for example <c>10.0.1.5/24</c>.</param>
     /// <returns>The reason why the object must wait. Null if it gets all addresses.</returns>
     public Shortage? Choose(
-        AllocatedNetwork entry, NumberOwner owner, IReadOnlyList<string> requested, int reserve, string key, List<string> chosen)
+        AllocatedNetwork entry,
+        NumberOwner owner,
+        IReadOnlyList<string> requested,
+        int reserve,
+        string key,
+        List<string> chosen
+    )
     {
         for (int i = 0; i < requested.Count; i++)
         {
@@ -83,7 +94,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
                 {
                     return new Shortage(
                         key,
-                        $"network {entry.Name} has no free address. Remove tasks from this network, or use a network with more addresses");
+                        $"network {entry.Name} has no free address. Remove tasks from this network, or use a network with more addresses"
+                    );
                 }
 
                 chosen.Insert(isIPv6 ? chosen.Count : 0, address);
@@ -137,4 +149,8 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
 /// <param name="Shortage">The reason why the object must wait. Null if it has everything.</param>
 /// <param name="Warning">A problem to report. Null if there is none.</param>
 internal readonly record struct AllocationStep(
-    IStoreObject? Subject, Action<IStoreTransaction>? Write = null, Shortage? Shortage = null, string? Warning = null);
+    IStoreObject? Subject,
+    Action<IStoreTransaction>? Write = null,
+    Shortage? Shortage = null,
+    string? Warning = null
+);

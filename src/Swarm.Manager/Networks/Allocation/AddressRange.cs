@@ -24,7 +24,8 @@ internal readonly record struct AddressRange(bool IsIPv6, UInt128 First, int Pre
     public static AddressRange? TryParse(string text)
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
-        return slash > 0
+        return
+            slash > 0
             && int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int length)
             && TryParseAddress(text, out bool isIPv6, out UInt128 address)
             && length <= (isIPv6 ? 128 : 32)

@@ -111,7 +111,8 @@ internal sealed class AllocatedNetwork(string id)
     /// </summary>
     public bool CheckUsage()
     {
-        UInt128 used = UInt128.Zero, total = UInt128.Zero;
+        UInt128 used = UInt128.Zero,
+            total = UInt128.Zero;
         for (int i = 0; i < Subnets.Count; i++)
         {
             used += Subnets[i].Range.IsIPv6 ? UInt128.Zero : Subnets[i].Numbers.Used;
@@ -123,7 +124,8 @@ internal sealed class AllocatedNetwork(string id)
         {
             // The total is not in the text: 'network inspect' also counts the gateway.
             UInt128 free = total - used;
-            _warning = $"network {Name} has only {free} free {(free == UInt128.One ? "address" : "addresses")}. "
+            _warning =
+                $"network {Name} has only {free} free {(free == UInt128.One ? "address" : "addresses")}. "
                 + "Use another network for new services, or remove tasks";
         }
 

@@ -38,10 +38,7 @@ internal sealed class DefaultNetworks : IController
 
     public bool Reconcile(IControllerContext context)
     {
-        if (_mustCheck
-            && context.Head.Count<Cluster>() > 0
-            && !context.Head.All<Network>().Any(IsPredefined)
-            && !context.TryUpdate(Create))
+        if (_mustCheck && context.Head.Count<Cluster>() > 0 && !context.Head.All<Network>().Any(IsPredefined) && !context.TryUpdate(Create))
         {
             return true;
         }
@@ -58,22 +55,28 @@ internal sealed class DefaultNetworks : IController
     {
         if (NetworkUsers.FindIngress(tx) is null)
         {
-            Add(tx, new NetworkSpec
-            {
-                Annotations = new Annotations { Name = NetworkObjects.Ingress },
-                Ingress = true,
-                DriverConfig = new Driver(),
-                Ipam = new IPAMOptions { Driver = new Driver() },
-            });
+            Add(
+                tx,
+                new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = NetworkObjects.Ingress },
+                    Ingress = true,
+                    DriverConfig = new Driver(),
+                    Ipam = new IPAMOptions { Driver = new Driver() },
+                }
+            );
         }
 
         foreach (string name in (string[])[NetworkObjects.Bridge, NetworkObjects.Host])
         {
-            Add(tx, new NetworkSpec
-            {
-                Annotations = new Annotations { Name = name, Labels = { [NetworkObjects.PredefinedLabel] = "true" } },
-                DriverConfig = new Driver { Name = name },
-            });
+            Add(
+                tx,
+                new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = name, Labels = { [NetworkObjects.PredefinedLabel] = "true" } },
+                    DriverConfig = new Driver { Name = name },
+                }
+            );
         }
     }
 

@@ -86,8 +86,10 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         network.DriverState?.Options.TryGetValue(NetworkObjects.VxlanIdsOption, out list);
         foreach (string text in (list ?? "").Split(','))
         {
-            if (uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number)
-                && number <= NetworkObjects.MaxVxlanId)
+            if (
+                uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number)
+                && number <= NetworkObjects.MaxVxlanId
+            )
             {
                 yield return number;
             }
@@ -261,8 +263,10 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         {
             foreach (string address in attachment.Addresses)
             {
-                if (Find(attachment.Network?.Id ?? "") is { } entry
-                    && Subnet.TryFind(entry.Subnets, address, out Subnet? subnet, out UInt128 number))
+                if (
+                    Find(attachment.Network?.Id ?? "") is { } entry
+                    && Subnet.TryFind(entry.Subnets, address, out Subnet? subnet, out UInt128 number)
+                )
                 {
                     subnet.Numbers.Remember(number, CreatedAt);
                 }
@@ -346,8 +350,10 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     {
         for (int i = 0; i < addresses.Count; i++)
         {
-            if (Subnet.TryFind(entry.Subnets, addresses[i], out Subnet? subnet, out UInt128 number)
-                && !subnet.Numbers.Claim(number, owner, CreatedAt))
+            if (
+                Subnet.TryFind(entry.Subnets, addresses[i], out Subnet? subnet, out UInt128 number)
+                && !subnet.Numbers.Claim(number, owner, CreatedAt)
+            )
             {
                 enqueue(owner);
             }
@@ -363,10 +369,12 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     {
         for (int i = 0; i < addresses.Count; i++)
         {
-            if (!Contains(kept, entry.Id, addresses[i])
+            if (
+                !Contains(kept, entry.Id, addresses[i])
                 && Subnet.TryFind(entry.Subnets, addresses[i], out Subnet? subnet, out UInt128 number)
                 && subnet.Numbers.Release(number, owner)
-                && waiting.Count > 0)
+                && waiting.Count > 0
+            )
             {
                 waiting.Signal(AddressKey(entry.Id, addresses[i]));
             }

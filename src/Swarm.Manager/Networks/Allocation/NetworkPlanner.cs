@@ -57,10 +57,12 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         AllocationStep step = Write(
             network,
             new IPAMOptions { Driver = addressDriver, Configs = { configs } },
-            new Driver { Name = NetworkObjects.Overlay, Options = { options } });
+            new Driver { Name = NetworkObjects.Overlay, Options = { options } }
+        );
         return step with
         {
-            Warning = mustMove ? $"network {entry.Name} gets other addresses, because another network had the same addresses or number"
+            Warning =
+                mustMove ? $"network {entry.Name} gets other addresses, because another network had the same addresses or number"
                 : networks.Subnets.IsNearlyFull ? $"networks use 80 % of the address pools {networks.Subnets.Text}. Remove unused networks"
                 : null,
         };
@@ -115,8 +117,10 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
     {
         foreach (string text in requested.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Take(count))
         {
-            if (!uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number)
-                || number is 0 or > NetworkObjects.MaxVxlanId)
+            if (
+                !uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number)
+                || number is 0 or > NetworkObjects.MaxVxlanId
+            )
             {
                 return $"{text} is not a VXLAN number. "
                     + $"Set {NetworkObjects.VxlanIdsOption} to numbers from 1 to {NetworkObjects.MaxVxlanId}";
@@ -241,9 +245,12 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         }
     }
 
-    private static string FindOverlap(AllocatedNetwork entry, AddressRange range, IStoreReader head) => head.All<Network>()
-        .Where(n => n.Id != entry.Id)
-        .Where(n => Subnet.Create(n).Any(s => s.Range.Contains(range.IsIPv6, range.First) || range.Contains(s.Range.IsIPv6, s.Range.First)))
-        .Select(static n => $"network {n.Spec?.Annotations?.Name}")
-        .FirstOrDefault("a range that is still in use");
+    private static string FindOverlap(AllocatedNetwork entry, AddressRange range, IStoreReader head) =>
+        head.All<Network>()
+            .Where(n => n.Id != entry.Id)
+            .Where(n =>
+                Subnet.Create(n).Any(s => s.Range.Contains(range.IsIPv6, range.First) || range.Contains(s.Range.IsIPv6, s.Range.First))
+            )
+            .Select(static n => $"network {n.Spec?.Annotations?.Name}")
+            .FirstOrDefault("a range that is still in use");
 }

@@ -43,8 +43,14 @@ internal static class NetworkUsage
             }
         }
 
-        return [.. subnets.Select(static s => new SubnetUsage(
-            IPNetwork.Parse(s.Range.ToString()), Saturate(s.Numbers.Used), Saturate(s.Numbers.Total)))];
+        return
+        [
+            .. subnets.Select(static s => new SubnetUsage(
+                IPNetwork.Parse(s.Range.ToString()),
+                Saturate(s.Numbers.Used),
+                Saturate(s.Numbers.Total)
+            )),
+        ];
     }
 
     private static IEnumerable<string> AddressesIn(IEnumerable<NetworkAttachment> attachments, string networkId) =>

@@ -37,9 +37,11 @@ internal sealed class NodePlanner(NetworkIndex networks, AddressPlanner addresse
         var attachments = new List<NetworkAttachment>();
         foreach (NetworkAttachment attachment in node.Attachments)
         {
-            if (missing.Find(e => e.Id == attachment.Network?.Id) is { } entry
+            if (
+                missing.Find(e => e.Id == attachment.Network?.Id) is { } entry
                 && attachment.Addresses.Count > 0
-                && attachment.Addresses.All(a => entry.IsOwner(a, owner)))
+                && attachment.Addresses.All(a => entry.IsOwner(a, owner))
+            )
             {
                 attachments.Add(attachment);
                 missing.Remove(entry);
@@ -67,7 +69,8 @@ internal sealed class NodePlanner(NetworkIndex networks, AddressPlanner addresse
         return new AllocationStep(
             node,
             isChanged ? tx => tx.Update(node.WithAttachments(attachments).WithVXLANUDPPort(port == 0 ? node.VXLANUDPPort : port)) : null,
-            shortage);
+            shortage
+        );
     }
 
     private static uint OrDefault(uint port) => port == 0 ? DataPath.DefaultPort : port;
@@ -75,8 +78,10 @@ internal sealed class NodePlanner(NetworkIndex networks, AddressPlanner addresse
     // A node keeps its address while it is not ready. So its published ports work immediately when it returns. Docker Engines prepare this
     // network reliably only before they start their gossip. So they get the address when they join, as in SwarmKit.
     private bool NeedsIngress(Node node, bool publishesPorts) =>
-        (node.Status?.State == NodeStatus.Types.State.Ready && (DockerWorkers.IsDockerEngine(node) || (publishesPorts && CanConnectTasks(node))))
-        || node.Attachments.Any(a => a.Network?.Id == networks.Ingress?.Id);
+        (
+            node.Status?.State == NodeStatus.Types.State.Ready
+            && (DockerWorkers.IsDockerEngine(node) || (publishesPorts && CanConnectTasks(node)))
+        ) || node.Attachments.Any(a => a.Network?.Id == networks.Ingress?.Id);
 
     // The other nodes would only use up addresses.
     private static bool CanConnectTasks(Node node) =>

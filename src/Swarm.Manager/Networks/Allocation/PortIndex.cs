@@ -119,5 +119,6 @@ internal sealed class PortIndex(WaitingList waiting)
 
     private static bool IsPublishedOnAllNodes(Service? service, PortConfig port) =>
         service?.Endpoint?.Ports.Any(p =>
-            p.PublishedPort == port.PublishedPort && p.Protocol == port.Protocol && p.PublishMode == PublishMode.Ingress) ?? false;
+            p.PublishedPort == port.PublishedPort && p.Protocol == port.Protocol && p.PublishMode == PublishMode.Ingress
+        ) ?? false;
 }

@@ -67,9 +67,7 @@ internal sealed class RangeTree(int bits)
             return null;
         }
 
-        branch.LargestFree = branch.Uses > 0
-            ? None
-            : Math.Min(LargestFree(branch.Lower, depth + 1), LargestFree(branch.Upper, depth + 1));
+        branch.LargestFree = branch.Uses > 0 ? None : Math.Min(LargestFree(branch.Lower, depth + 1), LargestFree(branch.Upper, depth + 1));
         return branch;
     }
 

@@ -34,7 +34,12 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
             return new AllocationStep(service);
         }
 
-        var endpoint = new Endpoint { Spec = service.Spec?.Endpoint, Ports = { published }, VirtualIps = { virtualIps } };
+        var endpoint = new Endpoint
+        {
+            Spec = service.Spec?.Endpoint,
+            Ports = { published },
+            VirtualIps = { virtualIps },
+        };
         return new AllocationStep(service, tx => tx.Update(service.WithEndpoint(endpoint)));
     }
 
@@ -80,10 +85,12 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
             {
                 PortConfig port = service.Spec!.Endpoint.Ports[i];
                 NumberPool pool = ports.Get(port.Protocol);
-                PortConfig? kept = current.Find(p => IsSamePort(p, port)
+                PortConfig? kept = current.Find(p =>
+                    IsSamePort(p, port)
                     && p.PublishedPort != 0
                     && pool.IsOwner(p.PublishedPort, owner)
-                    && !requested.Contains((p.Protocol, p.PublishedPort)));
+                    && !requested.Contains((p.Protocol, p.PublishedPort))
+                );
                 if (kept is not null)
                 {
                     current.Remove(kept);
@@ -98,7 +105,8 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
                     return new Shortage(
                         protocol,
                         $"all {protocol} ports from {PortIndex.FirstAutomatic} to {PortIndex.LastAutomatic} are in use. "
-                            + "Publish another port, or remove published ports of other services");
+                            + "Publish another port, or remove published ports of other services"
+                    );
                 }
 
                 planned[i] = kept;

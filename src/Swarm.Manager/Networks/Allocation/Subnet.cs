@@ -15,9 +15,12 @@ internal sealed class Subnet
     public Subnet(AddressRange range, IPAMConfig config)
     {
         Range = range;
-        AddressRange automatic = AddressRange.TryParse(config.Range) is { } part
+        AddressRange automatic =
+            AddressRange.TryParse(config.Range) is { } part
             && part.PrefixLength >= range.PrefixLength
-            && range.Contains(part.IsIPv6, part.First) ? part : range;
+            && range.Contains(part.IsIPv6, part.First)
+                ? part
+                : range;
         Numbers = new NumberPool(range.HostBits, automatic.First - range.First, automatic.Last - range.First);
 
         // The first address names the network. The last IPv4 address reaches all hosts. Links between two hosts have neither.

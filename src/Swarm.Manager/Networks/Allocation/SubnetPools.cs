@@ -107,9 +107,11 @@ internal sealed class SubnetPools
     private static UInt128 Size(AddressRange range) => UInt128.One << range.HostBits;
 
     // Two ranges are either separate, or one of them contains the other.
-    private static UInt128 Overlap(AddressRange pool, AddressRange range) => range.IsIPv6 ? UInt128.Zero
+    private static UInt128 Overlap(AddressRange pool, AddressRange range) =>
+        range.IsIPv6 ? UInt128.Zero
         : pool.Contains(false, range.First) ? UInt128.Min(Size(range), Size(pool))
-        : range.Contains(false, pool.First) ? Size(pool) : UInt128.Zero;
+        : range.Contains(false, pool.First) ? Size(pool)
+        : UInt128.Zero;
 
     private UInt128 SizeInPools(AddressRange range)
     {
@@ -128,9 +130,7 @@ internal sealed class SubnetPools
     {
         foreach (AddressRange pool in _pools)
         {
-            if (pool.PrefixLength <= length
-                && _ipv4.FindFree(length, UInt128.Max(from, pool.First)) is { } free
-                && free <= pool.Last)
+            if (pool.PrefixLength <= length && _ipv4.FindFree(length, UInt128.Max(from, pool.First)) is { } free && free <= pool.Last)
             {
                 return new AddressRange(false, free, length);
             }

@@ -400,19 +400,21 @@ internal sealed class TaskAllocator : IController
         return true;
     }
 
-    private AllocationStep Plan(NumberOwner owner, IStoreReader head) => owner.Kind switch
-    {
-        ObjectKind.Network => _networkPlanner.Plan(owner.Id, head),
-        ObjectKind.Service => _servicePlanner.Plan(owner.Id, head),
-        ObjectKind.Node => _nodePlanner.Plan(owner.Id, _publishers > 0, head),
-        _ => _taskPlanner.Plan(owner.Id, head),
-    };
+    private AllocationStep Plan(NumberOwner owner, IStoreReader head) =>
+        owner.Kind switch
+        {
+            ObjectKind.Network => _networkPlanner.Plan(owner.Id, head),
+            ObjectKind.Service => _servicePlanner.Plan(owner.Id, head),
+            ObjectKind.Node => _nodePlanner.Plan(owner.Id, _publishers > 0, head),
+            _ => _taskPlanner.Plan(owner.Id, head),
+        };
 
-    private static IStoreObject? Find(NumberOwner owner, IStoreReader head) => owner.Kind switch
-    {
-        ObjectKind.Network => head.Get<Network>(owner.Id),
-        ObjectKind.Service => head.Get<Service>(owner.Id),
-        ObjectKind.Node => head.Get<Node>(owner.Id),
-        _ => head.Get<ClusterTask>(owner.Id),
-    };
+    private static IStoreObject? Find(NumberOwner owner, IStoreReader head) =>
+        owner.Kind switch
+        {
+            ObjectKind.Network => head.Get<Network>(owner.Id),
+            ObjectKind.Service => head.Get<Service>(owner.Id),
+            ObjectKind.Node => head.Get<Node>(owner.Id),
+            _ => head.Get<ClusterTask>(owner.Id),
+        };
 }

@@ -64,14 +64,20 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         : endpoint.WithSpec(task.Endpoint?.Spec);
 
     private static AllocationStep Complete(ClusterTask task, Endpoint? endpoint, List<NetworkAttachment> attachments) => new(task, tx =>
-    {
-        ClusterTask next = PendingReason.With(task, "").WithStatus(new ClusterTaskStatus
         {
-            State = TaskState.Pending, Message = TaskAllocator.PendingMessage, Timestamp = tx.Now,
+            ClusterTask next = PendingReason
+                .With(task, "")
+                .WithStatus(
+                    new ClusterTaskStatus
+                    {
+                        State = TaskState.Pending,
+                        Message = TaskAllocator.PendingMessage,
+                        Timestamp = tx.Now,
+                    }
+                );
+            next.Endpoint = GatewayPort.AddTo(endpoint, task);
+            tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
         });
-        next.Endpoint = GatewayPort.AddTo(endpoint, task);
-        tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
-    });
 
     private static AllocationStep Wait(ClusterTask task, Shortage shortage)
     {
@@ -80,8 +86,20 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         return new AllocationStep(task, isReported ? null : Write, shortage);
 
         // Docker's clients show only the error.
-        void Write(IStoreTransaction tx) => tx.Update(PendingReason.With(task, PendingReason.Networks)
-            .WithStatus(new ClusterTaskStatus { State = TaskState.New, Message = message, Err = message, Timestamp = tx.Now }));
+        void Write(IStoreTransaction tx) =>
+            tx.Update(
+                PendingReason
+                    .With(task, PendingReason.Networks)
+                    .WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = TaskState.New,
+                            Message = message,
+                            Err = message,
+                            Timestamp = tx.Now,
+                        }
+                    )
+            );
     }
 
     private Shortage? PlanNetworks(
@@ -89,7 +107,8 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         bool needsIngress,
         RepeatedField<NetworkAttachmentConfig> requested,
         IStoreReader head,
-        List<NetworkAttachment> attachments)
+        List<NetworkAttachment> attachments
+    )
     {
         var found = new List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)>();
         if (addresses.FindNetworks(head, needsIngress, requested, found) is { } missing)
@@ -113,9 +132,11 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
             NetworkAttachment attachment = Empty.WithNetwork(entry.Network);
             attachment = chosen.Count > 0 ? attachment.WithAddresses(chosen) : attachment;
             attachment = config is { Aliases.Count: > 0 } ? attachment.WithAliases(config.Aliases) : attachment;
-            attachments.Add(config is { DriverAttachmentOpts.Count: > 0 }
-                ? attachment.WithDriverAttachmentOpts(config.DriverAttachmentOpts)
-                : attachment);
+            attachments.Add(
+                config is { DriverAttachmentOpts.Count: > 0 }
+                    ? attachment.WithDriverAttachmentOpts(config.DriverAttachmentOpts)
+                    : attachment
+            );
         }
 
         return null;
@@ -136,8 +157,10 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         string? warning = null;
         for (int i = 0; i < attachments.Length; i++)
         {
-            if (networks.Find(attachments[i].Network?.Id ?? "") is not { } entry
-                || attachments[i].Addresses.FirstOrDefault(a => entry.FindOwner(a) is { } other && other != owner) is not { } address)
+            if (
+                networks.Find(attachments[i].Network?.Id ?? "") is not { } entry
+                || attachments[i].Addresses.FirstOrDefault(a => entry.FindOwner(a) is { } other && other != owner) is not { } address
+            )
             {
                 continue;
             }

@@ -19,7 +19,8 @@ internal sealed class WaitingList
     public int Count => _entries.Count;
 
     /// <summary>Gets the reason why an object waits. Null if it does not wait.</summary>
-    public Shortage? Find(NumberOwner owner) => _entries.TryGetValue(owner, out (Shortage Shortage, long Number) entry) ? entry.Shortage : null;
+    public Shortage? Find(NumberOwner owner) =>
+        _entries.TryGetValue(owner, out (Shortage Shortage, long Number) entry) ? entry.Shortage : null;
 
     /// <summary>
     /// Sets the reason why an object waits. Null means that it does not wait. Returns false if the reason did not change.

@@ -26,9 +26,7 @@ internal static class NetworkKeyRing
     /// <summary>Creates the secrets for one change of the keys. A transaction can run twice, so it must not create them itself.</summary>
     /// <param name="create">Creates 16 random bytes: the length of a key, and also of the secret of a join token.</param>
     public static IReadOnlyList<ByteString> CreateSecrets(Func<byte[]> create) =>
-    [
-        .. Enumerable.Range(0, (_subsystems.Length * KeysPerSubsystem) + 1).Select(_ => ByteString.CopyFrom(create())),
-    ];
+        [.. Enumerable.Range(0, (_subsystems.Length * KeysPerSubsystem) + 1).Select(_ => ByteString.CopyFrom(create()))];
 
     /// <summary>Adds the missing keys to a cluster.</summary>
     /// <param name="cluster">The cluster.</param>
@@ -48,14 +46,22 @@ internal static class NetworkKeyRing
         {
             EncryptionKey[] kept =
             [
-                .. cluster.NetworkBootstrapKeys.Where(k => k.Subsystem == subsystem)
+                .. cluster
+                    .NetworkBootstrapKeys.Where(k => k.Subsystem == subsystem)
                     .OrderBy(static k => k.LamportTime)
                     .TakeLast(replaceOldest ? KeysPerSubsystem - 1 : KeysPerSubsystem),
             ];
             keys.AddRange(kept);
             for (int i = kept.Length; i < KeysPerSubsystem; i++)
             {
-                keys.Add(new EncryptionKey { Subsystem = subsystem, Key = secrets[next++], LamportTime = ++clock });
+                keys.Add(
+                    new EncryptionKey
+                    {
+                        Subsystem = subsystem,
+                        Key = secrets[next++],
+                        LamportTime = ++clock,
+                    }
+                );
             }
         }
 

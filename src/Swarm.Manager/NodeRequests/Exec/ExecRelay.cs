@@ -40,8 +40,8 @@ internal sealed class ExecRelay(ExecStart start, IAsyncStreamReader<ExecRequest>
         {
             throw _failure;
         }
-        catch (Exception e) when (!client.IsCancellationRequested
-            && e is OperationCanceledException or InvalidOperationException or IOException)
+        catch (Exception e)
+            when (!client.IsCancellationRequested && e is OperationCanceledException or InvalidOperationException or IOException)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, NodeLost, e);
         }

@@ -25,21 +25,27 @@ internal static class ExecRules
     {
         Require(start.Command is [{ Length: > 0 }, ..], "name a program to start in the task, for example 'sh'");
         string[] texts = [.. start.Command, .. start.Env, start.Dir, start.User];
-        Require(!texts.Any(static t => t.Contains('\0')), "the command, its environment, directory and user cannot contain a NUL character");
+        Require(
+            !texts.Any(static t => t.Contains('\0')),
+            "the command, its environment, directory and user cannot contain a NUL character"
+        );
         Require(
             texts.Sum(Encoding.UTF8.GetByteCount) <= MaxTextBytes,
-            $"the command and its environment are too long: the maximum is {MaxTextBytes / 1024} KiB");
-        Require(
-            start.Env.All(static e => e.IndexOf('=') > 0),
-            "environment variables must have the form NAME=VALUE");
+            $"the command and its environment are too long: the maximum is {MaxTextBytes / 1024} KiB"
+        );
+        Require(start.Env.All(static e => e.IndexOf('=') > 0), "environment variables must have the form NAME=VALUE");
         Require(
             start.TerminalSize is not { } size || (size.Rows <= MaxTerminalSize && size.Columns <= MaxTerminalSize),
-            $"a terminal can have at most {MaxTerminalSize} rows and columns");
+            $"a terminal can have at most {MaxTerminalSize} rows and columns"
+        );
         ClusterTask task = state.Get<ClusterTask>(start.TaskId)
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"task {start.TaskId} not found");
-        return task.ObservedState() == TaskState.Running ? task : throw new SwarmException(
-            SwarmErrorCode.FailedPrecondition,
-            $"task {TaskNaming.Name(task)} is not running. Its state is {task.ObservedState().ToString().ToUpperInvariant()}");
+        return task.ObservedState() == TaskState.Running
+            ? task
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task {TaskNaming.Name(task)} is not running. Its state is {task.ObservedState().ToString().ToUpperInvariant()}"
+            );
     }
 
     /// <summary>Gets the name of a node for error messages.</summary>

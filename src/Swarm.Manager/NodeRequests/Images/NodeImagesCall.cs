@@ -19,7 +19,8 @@ internal sealed class NodeImagesCall(string nodeId)
     private readonly TaskCompletionSource<NodeImagesResult> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stop = new();
     private readonly Channel<NodeImagesRequest> _requests = Channel.CreateBounded<NodeImagesRequest>(
-        new BoundedChannelOptions(MaxWaiting) { SingleReader = true, SingleWriter = true });
+        new BoundedChannelOptions(MaxWaiting) { SingleReader = true, SingleWriter = true }
+    );
 
     /// <summary>The id under which the node connects. Null if the request was never sent.</summary>
     public string? Id { get; set; }
@@ -64,8 +65,12 @@ internal sealed class NodeImagesCall(string nodeId)
         }
         catch (OperationCanceledException)
         {
-            Fail(new SwarmException(
-                SwarmErrorCode.DeadlineExceeded, $"the node accepted no data for {timeout.TotalSeconds:0.###} s. Repeat the request for this node"));
+            Fail(
+                new SwarmException(
+                    SwarmErrorCode.DeadlineExceeded,
+                    $"the node accepted no data for {timeout.TotalSeconds:0.###} s. Repeat the request for this node"
+                )
+            );
         }
     }
 
@@ -75,7 +80,10 @@ internal sealed class NodeImagesCall(string nodeId)
     /// <param name="disconnected">Cancelled when the node has disconnected.</param>
     /// <exception cref="SwarmException">The client has ended its request. The node discards what it has received.</exception>
     public async Task ServeNodeAsync(
-        IAsyncStreamReader<ServeImagesRequest> node, IServerStreamWriter<NodeImagesRequest> requests, CancellationToken disconnected)
+        IAsyncStreamReader<ServeImagesRequest> node,
+        IServerStreamWriter<NodeImagesRequest> requests,
+        CancellationToken disconnected
+    )
     {
         CancellationTokenRegistration registration = disconnected.Register(_stop.Cancel);
         try

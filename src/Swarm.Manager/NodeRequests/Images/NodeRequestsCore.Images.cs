@@ -19,8 +19,12 @@ internal sealed partial class NodeRequestsCore
     {
         IStoreReader view = _view ?? throw NotLeading;
         return selection is { NodeIds.Count: > 0 }
-            ? [.. selection.NodeIds.Distinct(StringComparer.Ordinal)
-                .Select(id => view.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found"))]
+            ?
+            [
+                .. selection
+                    .NodeIds.Distinct(StringComparer.Ordinal)
+                    .Select(id => view.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found")),
+            ]
             : [.. view.All<Node>().Where(RunsContainers)];
     }
 
@@ -40,22 +44,27 @@ internal sealed partial class NodeRequestsCore
         return _nodes.ContainsKey(node.Id) || node.Status?.State == Api.NodeStatus.Types.State.Ready
             ? Start(new ExecCall(ids.NewId(), node.Id) { IsForImages = true }, now)
             : throw new SwarmException(
-                SwarmErrorCode.Unavailable, "the node is not connected. Repeat the request for this node when it is READY again");
+                SwarmErrorCode.Unavailable,
+                "the node is not connected. Repeat the request for this node when it is READY again"
+            );
     }
 
-    private static SwarmException CreateImagesError(bool isUnsupported) => isUnsupported
-        ? new SwarmException(
-            SwarmErrorCode.FailedPrecondition,
-            "the node does not support this. It is a Docker Engine in swarm mode, or runs an older version of this software. On this node "
-            + "itself, use 'docker load', 'docker images' and 'docker rmi'")
-        : new SwarmException(SwarmErrorCode.Unavailable, "the node does not respond. Try again later");
+    private static SwarmException CreateImagesError(bool isUnsupported) =>
+        isUnsupported
+            ? new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the node does not support this. It is a Docker Engine in swarm mode, or runs an older version of this software. On this node "
+                    + "itself, use 'docker load', 'docker images' and 'docker rmi'"
+            )
+            : new SwarmException(SwarmErrorCode.Unavailable, "the node does not respond. Try again later");
 
     // Docker Engines list no runtimes. They always run containers. A node that has not described itself yet can run containers, too.
     private static bool RunsContainers(Node node)
     {
-        string[] runtimes = [.. (node.Description?.Engine?.Plugins ?? [])
-            .Where(static p => p.Type == RuntimeNames.PluginType)
-            .Select(static p => p.Name)];
+        string[] runtimes =
+        [
+            .. (node.Description?.Engine?.Plugins ?? []).Where(static p => p.Type == RuntimeNames.PluginType).Select(static p => p.Name),
+        ];
         return runtimes.Length == 0 || runtimes.Contains(RuntimeNames.Docker);
     }
 }

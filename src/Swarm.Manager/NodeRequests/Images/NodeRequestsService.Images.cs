@@ -18,13 +18,18 @@ internal sealed partial class NodeRequestsService
     private int _imageRequests;
 
     public override Task ServeImages(
-        IAsyncStreamReader<ServeImagesRequest> requestStream, IServerStreamWriter<NodeImagesRequest> responseStream, ServerCallContext context)
+        IAsyncStreamReader<ServeImagesRequest> requestStream,
+        IServerStreamWriter<NodeImagesRequest> responseStream,
+        ServerCallContext context
+    )
     {
         string nodeId = context.GetCaller().NodeId;
         return _reactor.Mailbox.RunAsync(async () =>
         {
-            if (!await requestStream.MoveNext(context.CancellationToken)
-                || !_images.TryGetValue(requestStream.Current.ImagesId, out NodeImagesCall? call))
+            if (
+                !await requestStream.MoveNext(context.CancellationToken)
+                || !_images.TryGetValue(requestStream.Current.ImagesId, out NodeImagesCall? call)
+            )
             {
                 throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
             }
@@ -35,7 +40,10 @@ internal sealed partial class NodeRequestsService
     }
 
     internal Task LoadImagesAsync(
-        IAsyncStreamReader<LoadImagesRequest> requests, IServerStreamWriter<NodeImagesResult> results, ServerCallContext context)
+        IAsyncStreamReader<LoadImagesRequest> requests,
+        IServerStreamWriter<NodeImagesResult> results,
+        ServerCallContext context
+    )
     {
         ICallerIdentity caller = context.GetCaller();
         CancellationToken client = context.CancellationToken;
@@ -47,13 +55,20 @@ internal sealed partial class NodeRequestsService
             }
 
             LogImages(_logger, Describe(caller), "loads images on nodes");
-            await UseImagesAsync(nodes, new NodeImagesRequest { Load = true }, results, calls => CopyAsync(requests, calls, client), client);
+            await UseImagesAsync(
+                nodes,
+                new NodeImagesRequest { Load = true },
+                results,
+                calls => CopyAsync(requests, calls, client),
+                client
+            );
         });
     }
 
     internal Task ListImagesAsync(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> results, CancellationToken client) =>
-        _reactor.Mailbox.RunAsync(() => UseImagesAsync(
-            request.Nodes, new NodeImagesRequest { List = request }, results, static _ => Task.CompletedTask, client));
+        _reactor.Mailbox.RunAsync(() =>
+            UseImagesAsync(request.Nodes, new NodeImagesRequest { List = request }, results, static _ => Task.CompletedTask, client)
+        );
 
     internal Task RemoveImageAsync(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> results, ServerCallContext context)
     {
@@ -64,8 +79,9 @@ internal sealed partial class NodeRequestsService
 
         LogImages(_logger, Describe(context.GetCaller()), $"removes image {request.Name} from nodes");
         CancellationToken client = context.CancellationToken;
-        return _reactor.Mailbox.RunAsync(() => UseImagesAsync(
-            request.Nodes, new NodeImagesRequest { Remove = request }, results, static _ => Task.CompletedTask, client));
+        return _reactor.Mailbox.RunAsync(() =>
+            UseImagesAsync(request.Nodes, new NodeImagesRequest { Remove = request }, results, static _ => Task.CompletedTask, client)
+        );
     }
 
     private static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}";
@@ -76,12 +92,15 @@ internal sealed partial class NodeRequestsService
         NodeImagesRequest first,
         IServerStreamWriter<NodeImagesResult> results,
         Func<IReadOnlyList<NodeImagesCall>, Task> send,
-        CancellationToken client)
+        CancellationToken client
+    )
     {
         if (_imageRequests >= NodeRequestOptions.MaxImageRequests)
         {
             throw new SwarmException(
-                SwarmErrorCode.ResourceExhausted, $"{_imageRequests} clients already load, list or remove images, which is the maximum. Try again later");
+                SwarmErrorCode.ResourceExhausted,
+                $"{_imageRequests} clients already load, list or remove images, which is the maximum. Try again later"
+            );
         }
 
         _imageRequests++;
@@ -137,7 +156,11 @@ internal sealed partial class NodeRequestsService
     }
 
     // The slowest node limits the speed, so no data must be stored here.
-    private async Task CopyAsync(IAsyncStreamReader<LoadImagesRequest> requests, IReadOnlyList<NodeImagesCall> calls, CancellationToken client)
+    private async Task CopyAsync(
+        IAsyncStreamReader<LoadImagesRequest> requests,
+        IReadOnlyList<NodeImagesCall> calls,
+        CancellationToken client
+    )
     {
         while (calls.Any(static c => !c.HasEnded))
         {
@@ -150,7 +173,9 @@ internal sealed partial class NodeRequestsService
             if (requests.Current.Data.Length > MaxImageDataBytes)
             {
                 throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument, $"a message can contain at most {MaxImageDataBytes / 1024} KiB of an archive");
+                    SwarmErrorCode.InvalidArgument,
+                    $"a message can contain at most {MaxImageDataBytes / 1024} KiB of an archive"
+                );
             }
 
             await SendAsync(calls, new NodeImagesRequest { Data = requests.Current.Data });

@@ -14,7 +14,9 @@ internal sealed partial class NodeRequestsCore
     private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
 
     // The last report of each node, with the time when it arrived.
-    private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks)> _measurements = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks)> _measurements = new(
+        StringComparer.Ordinal
+    );
 
     // A slow node may miss a few reports before its tasks disappear from the reports to readers.
     private TimeSpan MaxAge => (3 * options.UsageInterval) + options.NodeConnectTimeout;
@@ -33,9 +35,13 @@ internal sealed partial class NodeRequestsCore
 
         if (_usageReaders.Count >= options.MaxUsageReaders)
         {
-            Outputs.Close(stream, new SwarmException(
-                SwarmErrorCode.ResourceExhausted,
-                $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again"));
+            Outputs.Close(
+                stream,
+                new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again"
+                )
+            );
             return;
         }
 
@@ -132,7 +138,9 @@ internal sealed partial class NodeRequestsCore
     }
 
     // A node that runs tasks of the reader, but has not reported them.
-    private bool IsMissing(Node? node, UsageReader reader) => node is not null && !_measurements.ContainsKey(node.Id)
+    private bool IsMissing(Node? node, UsageReader reader) =>
+        node is not null
+        && !_measurements.ContainsKey(node.Id)
         && _view!.TasksByNode(node.Id).Any(task => task.ObservedState() == TaskState.Running && reader.Matches(task));
 
     private void Send(long stream, UsageReader reader, UsageReport report)
@@ -150,8 +158,12 @@ internal sealed partial class NodeRequestsCore
         }
 
         var report = new UsageReport();
-        report.Tasks.AddRange(_measurements.Values.SelectMany(static m => m.Tasks).Where(reader.Matches)
-            .OrderBy(static usage => usage.TaskId, StringComparer.Ordinal));
+        report.Tasks.AddRange(
+            _measurements
+                .Values.SelectMany(static m => m.Tasks)
+                .Where(reader.Matches)
+                .OrderBy(static usage => usage.TaskId, StringComparer.Ordinal)
+        );
         report.MissingNodeIds.AddRange(_view!.All<Node>().Where(node => IsMissing(node, reader)).Select(static node => node.Id));
         return report;
     }
@@ -190,6 +202,5 @@ internal sealed class UsageReader(ReadUsageRequest request)
     public bool Matches(TaskUsage usage) => Matches(usage.TaskId, usage.ServiceId, usage.NodeId);
 
     private bool Matches(string task, string service, string node) =>
-        _services.Count + _nodes.Count + _tasks.Count == 0
-        || _tasks.Contains(task) || _services.Contains(service) || _nodes.Contains(node);
+        _services.Count + _nodes.Count + _tasks.Count == 0 || _tasks.Contains(task) || _services.Contains(service) || _nodes.Contains(node);
 }

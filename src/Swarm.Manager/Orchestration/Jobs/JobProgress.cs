@@ -30,8 +30,12 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
 
         var finished = new HashSet<SlotKey>();
         ulong completed = 0;
-        foreach (IGrouping<SlotKey, ClusterTask> tasks in state.TasksByService(job.Id).Where(t => t.GetRun() == run)
-            .GroupBy(t => SlotKey.Of(t, job)))
+        foreach (
+            IGrouping<SlotKey, ClusterTask> tasks in state
+                .TasksByService(job.Id)
+                .Where(t => t.GetRun() == run)
+                .GroupBy(t => SlotKey.Of(t, job))
+        )
         {
             var slot = new SlotTasks(tasks, TaskState.Complete);
             if (Array.Exists(slot.All, static t => t.ObservedState() == TaskState.Complete))
@@ -48,14 +52,20 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         bool hasEnded = job.Spec?.ReplicatedJob is { } replicated
             ? (ulong)finished.Count >= replicated.TotalCompletions
             : !state.All<Node>().Any(node => IsMissing(job, node, finished));
-        return new JobProgress(hasEnded, hasEnded && completed >= (job.Spec?.ReplicatedJob?.TotalCompletions ?? (ulong)Math.Max(finished.Count, 1)));
+        return new JobProgress(
+            hasEnded,
+            hasEnded && completed >= (job.Spec?.ReplicatedJob?.TotalCompletions ?? (ulong)Math.Max(finished.Count, 1))
+        );
     }
 
     // This runs after each change of a task, so it stops at the first slot with work. Slots start in their order: the last slot is the most
     // likely one to have work.
     private static bool HasWorkLeft(Service job, ulong run, IStoreReader state)
     {
-        bool IsActive(ClusterTask task) => task.GetRun() == run && task.DesiredState <= TaskState.Complete && !HasCompleted(task)
+        bool IsActive(ClusterTask task) =>
+            task.GetRun() == run
+            && task.DesiredState <= TaskState.Complete
+            && !HasCompleted(task)
             && !SlotKey.Of(task, job).GetTasks(job, state).Any(HasCompleted);
         bool HasCompleted(ClusterTask task) =>
             task.GetRun() == run && task.DesiredState < TaskState.Remove && task.ObservedState() == TaskState.Complete;

@@ -41,10 +41,12 @@ internal static class JobRequests
     {
         LabelValues.Require(
             request.Id.Length is > 0 and <= MaxIdLength && request.Id.All(char.IsAsciiLetterOrDigit),
-            $"the id of a request must have 1 to {MaxIdLength} letters and digits");
+            $"the id of a request must have 1 to {MaxIdLength} letters and digits"
+        );
         LabelValues.Require(
             Encoding.UTF8.GetByteCount(request.Argument) <= MaxArgumentBytes,
-            $"the argument of a job can have at most {MaxArgumentBytes} bytes. Store larger data in your database, and pass its key");
+            $"the argument of a job can have at most {MaxArgumentBytes} bytes. Store larger data in your database, and pass its key"
+        );
         Service job = RequireJob(tx, request.Job);
         if (Find(tx, job.Id, request.Id) is { } known)
         {
@@ -56,7 +58,8 @@ internal static class JobRequests
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the job '{request.Job}' already has {MaxOpen} requested runs that have not ended. Try again later");
+                $"the job '{request.Job}' already has {MaxOpen} requested runs that have not ended. Try again later"
+            );
         }
 
         // The runs end in the order of their requests, so the first requests have ended.
@@ -73,8 +76,11 @@ internal static class JobRequests
     /// <summary>Gets a requested run.</summary>
     /// <exception cref="SwarmException">There is no such job, or no such request.</exception>
     public static RequestedRun Get(IStoreReader state, GetJobRunRequest request) =>
-        Find(state, RequireJob(state, request.Job).Id, request.Id) ?? throw new SwarmException(
-            SwarmErrorCode.NotFound, $"the job '{request.Job}' has no request with this id. A job keeps its last {MaxStored} requests");
+        Find(state, RequireJob(state, request.Job).Id, request.Id)
+        ?? throw new SwarmException(
+            SwarmErrorCode.NotFound,
+            $"the job '{request.Job}' has no request with this id. A job keeps its last {MaxStored} requests"
+        );
 
     /// <summary>Gets the id of the job to which a resource belongs. Null if the resource has another kind.</summary>
     public static string? GetJobId(Resource resource) =>
@@ -103,10 +109,16 @@ internal static class JobRequests
         }
 
         var tasks = new SlotTasks(head.TasksByService(job.Id).Where(t => t.GetRun() == started.Run));
-        var result = new RequestedRun { State = State.Succeeded, Position = started.Position, Run = started.Run };
+        var result = new RequestedRun
+        {
+            State = State.Succeeded,
+            Position = started.Position,
+            Run = started.Run,
+        };
         if ((isCurrent && !progress.HasSucceeded) || !Array.Exists(tasks.All, static t => t.ObservedState() == TaskState.Complete))
         {
-            string error = !isCurrent ? "a later run has stopped it"
+            string error =
+                !isCurrent ? "a later run has stopped it"
                 : tasks.Newest?.Status?.Err is { Length: > 0 } reported ? reported
                 : "its task was stopped, or its node was lost";
             (result.State, result.Error) = (State.Failed, error.Length > MaxErrorLength ? error[..MaxErrorLength] : error);
@@ -160,7 +172,8 @@ internal static class JobRequests
     private static bool IsUnwanted(Service job, IStoreReader state)
     {
         ClusterTask[] earlier = [.. state.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
-        return JobSchedule.Find(job.Spec) is null && earlier.Length > 0
+        return JobSchedule.Find(job.Spec) is null
+            && earlier.Length > 0
             && Array.TrueForAll(earlier, static t => LabelValues.Find(t.Annotations, JobRuns.NumberLabel) is null);
     }
 
@@ -173,8 +186,12 @@ internal static class JobRequests
         }
 
         // The program of a worker can start before a manager has created the job.
-        throw job is null && state.All<Node>().Any(n => n.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + name) == true)
-            ? new SwarmException(SwarmErrorCode.Unavailable, $"no manager has created the job '{name}' yet. Deploy its program on a manager")
+        throw job is null
+        && state.All<Node>().Any(n => n.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + name) == true)
+            ? new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"no manager has created the job '{name}' yet. Deploy its program on a manager"
+            )
             : new SwarmException(SwarmErrorCode.NotFound, $"no program has added a job named '{name}'. Add it with AddJob on all hosts");
     }
 
@@ -187,13 +204,13 @@ internal static class JobRequests
         Read(state, jobId).Find(r => r.Run.State == wanted);
 
     private static List<(Resource Resource, RequestedRun Run)> Read(IStoreReader state, string jobId) =>
-    [
-        .. from resource in GetResources(state, jobId)
-           let run = ManagedKinds.ReadPayload<RequestedRun>(resource)
-           where run is not null
-           orderby run.Position
-           select (resource, run),
-    ];
+        [
+            .. from resource in GetResources(state, jobId)
+            let run = ManagedKinds.ReadPayload<RequestedRun>(resource)
+            where run is not null
+            orderby run.Position
+            select (resource, run),
+        ];
 
     private static void Write(IStoreTransaction tx, string name, IMessage payload)
     {
@@ -204,6 +221,14 @@ internal static class JobRequests
         }
 
         ManagedKinds.EnsureExists(tx, Kind, "The requested runs of jobs. The managers write these resources.");
-        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = Kind, Payload = Any.Pack(payload) });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = Kind,
+                Payload = Any.Pack(payload),
+            }
+        );
     }
 }

@@ -87,7 +87,9 @@ internal sealed class JobScheduler : IController
         {
             _due.Set(id, null);
             _waiting.Remove(id);
-            return JobRequests.GetResources(context.Head, id).TrueForAll(old => context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)));
+            return JobRequests
+                .GetResources(context.Head, id)
+                .TrueForAll(old => context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)));
         }
 
         if (JobRequests.PlanResult(job, context.Head) is { } result && !context.TryUpdateOrSkip(job, result))
@@ -96,7 +98,9 @@ internal sealed class JobScheduler : IController
         }
 
         // A planned run has a deadline, so it starts before the requested runs.
-        SchedulePlan plan = JobSchedule.Find(job.Spec) is { } schedule ? SchedulePlan.Of(job, schedule, context.Head, context.Now) : default;
+        SchedulePlan plan = JobSchedule.Find(job.Spec) is { } schedule
+            ? SchedulePlan.Of(job, schedule, context.Head, context.Now)
+            : default;
         Action<IStoreTransaction>? start = plan.StartsNow
             ? tx => tx.Update(job.WithJobStatus(JobRuns.StartNext(job, tx.Now)))
             : JobRequests.PlanStart(job, context.Head);

@@ -24,7 +24,14 @@ internal static class JobSlotPlanner
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
     public static SlotDecision Plan(
-        Service job, SlotKey key, SlotTasks slot, bool mayReplace, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+        Service job,
+        SlotKey key,
+        SlotTasks slot,
+        bool mayReplace,
+        IStoreReader head,
+        DateTimeOffset now,
+        OrchestrationOptions options
+    )
     {
         SlotTasks current = slot.OfRun(job.GetRun());
         if (current.All.Length < slot.All.Length && PlanEarlierRuns(job, slot, head, now, options) is { } step)
@@ -43,14 +50,19 @@ internal static class JobSlotPlanner
             new SlotInfo(SlotState.Finished, completed.NodeId, false),
             completed,
             surplus is null ? null : SlotPlanner.Write(surplus, TaskState.Shutdown),
-            null);
+            null
+        );
     }
 
     // The task of a program needs a node with its version of the program. After a deployment, there is no such node. So a task that still waits
     // for a node gets the new spec. Otherwise its run would never end.
     private static SlotDecision? PlanNewVersion(Service job, SlotKey key, SlotTasks current)
     {
-        if (!JobRuns.StartsOnRequest(job.Spec) || current.Runnable is not [{ NodeId: "" } task] || Equals(task.SpecVersion, job.SpecVersion))
+        if (
+            !JobRuns.StartsOnRequest(job.Spec)
+            || current.Runnable is not [{ NodeId: "" } task]
+            || Equals(task.SpecVersion, job.SpecVersion)
+        )
         {
             return null;
         }
@@ -66,7 +78,12 @@ internal static class JobSlotPlanner
 
     // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.
     private static SlotDecision? PlanEarlierRuns(
-        Service job, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+        Service job,
+        SlotTasks slot,
+        IStoreReader head,
+        DateTimeOffset now,
+        OrchestrationOptions options
+    )
     {
         ulong run = job.GetRun();
         foreach (ClusterTask task in slot.Runnable)
@@ -74,7 +91,11 @@ internal static class JobSlotPlanner
             if (task.GetRun() != run && task.ObservedState() != TaskState.Complete)
             {
                 return new SlotDecision(
-                    new SlotInfo(SlotState.Active, task.NodeId, false), task, SlotPlanner.Write(task, TaskState.Shutdown), null);
+                    new SlotInfo(SlotState.Active, task.NodeId, false),
+                    task,
+                    SlotPlanner.Write(task, TaskState.Shutdown),
+                    null
+                );
             }
         }
 

@@ -50,9 +50,7 @@ internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = 
         ulong max = job.MaxConcurrent == 0 ? job.TotalCompletions : job.MaxConcurrent;
         ulong used = (ulong)entry.SlotsInUse.Count;
         ulong active = (ulong)entry.ActiveSlots;
-        return used >= job.TotalCompletions || active >= max
-            ? []
-            : Start(entry, Math.Min(job.TotalCompletions - used, max - active));
+        return used >= job.TotalCompletions || active >= max ? [] : Start(entry, Math.Min(job.TotalCompletions - used, max - active));
     }
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head)

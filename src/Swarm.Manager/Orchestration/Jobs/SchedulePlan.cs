@@ -35,7 +35,9 @@ internal readonly record struct SchedulePlan(bool StartsNow, DateTimeOffset? Nex
     private static DateTimeOffset GetHandled(Service job, DateTimeOffset now)
     {
         DateTimeOffset handled = Latest(
-            job.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch, job.Meta?.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch);
+            job.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch,
+            job.Meta?.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch
+        );
 
         // The clock of another manager can be ahead. This must not delay the next run.
         return handled < now ? handled : now;

@@ -83,7 +83,8 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
 
         if (_hasChanged)
         {
-            DateTimeOffset limit = (_firstChange ??= now).After(MaxWait), quiet = now.After(MoveDelays.First);
+            DateTimeOffset limit = (_firstChange ??= now).After(MaxWait),
+                quiet = now.After(MoveDelays.First);
             (_hasChanged, _due) = (false, quiet < limit ? quiet : limit);
         }
 

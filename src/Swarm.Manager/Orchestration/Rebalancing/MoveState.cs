@@ -54,7 +54,8 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
             : new MoveState(
                 MoveResult.Failed,
                 Reason: $"the new task {after.Id} did not run within {startTimeout.TotalMinutes:0.#} minutes",
-                MustCancel: true);
+                MustCancel: true
+            );
     }
 }
 

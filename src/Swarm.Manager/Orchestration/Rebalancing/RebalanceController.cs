@@ -137,10 +137,14 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         head.Get<Service>(move.ServiceId) is { Spec.Replicated: not null } service
         && RebalancePlans.FindObstacle(service) is null
         && head.Get<ClusterTask>(move.TaskId) is { } task
-        && task.ServiceId == move.ServiceId && task.Slot == move.Slot && task.NodeId == move.FromNodeId && task.NodeId != move.ToNodeId
+        && task.ServiceId == move.ServiceId
+        && task.Slot == move.Slot
+        && task.NodeId == move.FromNodeId
+        && task.NodeId != move.ToNodeId
         && RebalancePlans.CanMove(task, service, head)
         && !NodeDrain.MustLeave(task, head)
-        && head.Get<Node>(move.ToNodeId) is { } node && NodeRules.AcceptsTasks(node)
+        && head.Get<Node>(move.ToNodeId) is { } node
+        && NodeRules.AcceptsTasks(node)
         && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
 
     private static void End(IStoreTransaction tx, TaskMoveInProgress move, MoveState state)

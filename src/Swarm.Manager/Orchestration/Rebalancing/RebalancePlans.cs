@@ -36,7 +36,8 @@ internal static class RebalancePlans
         int maxMoves,
         DateTimeOffset now,
         PlacementOptions? placement = null,
-        Predicate<Node>? takesPart = null)
+        Predicate<Node>? takesPart = null
+    )
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(serviceIds);
@@ -44,7 +45,9 @@ internal static class RebalancePlans
         foreach (Node node in state.All<Node>())
         {
             bool isLeftOut = takesPart is not null && NodeRules.AcceptsTasks(node) && !takesPart(node);
-            nodes.AddOrUpdateNode(isLeftOut ? node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Pause)) : node);
+            nodes.AddOrUpdateNode(
+                isLeftOut ? node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Pause)) : node
+            );
         }
 
         foreach (Volume volume in state.All<Volume>())
@@ -80,19 +83,26 @@ internal static class RebalancePlans
             movable.AddRange(state.TasksByService(service.Id).Where(t => CanMove(t, service, state) && !nodes.IsEnding(t.Id)));
         }
 
-        NodeTaskCount[] counts = [.. nodes.Nodes.Where(static n => n.IsReady).OrderBy(static n => n.Id, StringComparer.Ordinal)
-            .Select(static n => new NodeTaskCount { NodeId = n.Id, Before = (uint)n.ActiveTasks })];
+        NodeTaskCount[] counts =
+        [
+            .. nodes
+                .Nodes.Where(static n => n.IsReady)
+                .OrderBy(static n => n.Id, StringComparer.Ordinal)
+                .Select(static n => new NodeTaskCount { NodeId = n.Id, Before = (uint)n.ActiveTasks }),
+        ];
         var placer = new TaskPlacer(nodes) { Objects = new ObjectReader(state) };
         foreach (PlannedMove move in new RebalancePlanner(placer).Plan(movable, maxMoves, now))
         {
-            plan.Moves.Add(new TaskMove
-            {
-                TaskId = move.Task.Id,
-                ServiceId = move.Task.ServiceId,
-                Slot = move.Task.Slot,
-                FromNodeId = move.Task.NodeId,
-                ToNodeId = move.ToNodeId,
-            });
+            plan.Moves.Add(
+                new TaskMove
+                {
+                    TaskId = move.Task.Id,
+                    ServiceId = move.Task.ServiceId,
+                    Slot = move.Task.Slot,
+                    FromNodeId = move.Task.NodeId,
+                    ToNodeId = move.ToNodeId,
+                }
+            );
         }
 
         foreach (NodeTaskCount count in counts)
@@ -113,8 +123,10 @@ internal static class RebalancePlans
             return $"its label {RebalanceLabels.Service} is {RebalanceLabels.Never}";
         }
 
-        if (service.Spec?.Annotations?.Labels.TryGetValue(PlacementLabels.Strategy, out string? strategy) == true
-            && strategy == PlacementLabels.BinPack)
+        if (
+            service.Spec?.Annotations?.Labels.TryGetValue(PlacementLabels.Strategy, out string? strategy) == true
+            && strategy == PlacementLabels.BinPack
+        )
         {
             return $"its placement strategy is {PlacementLabels.BinPack}";
         }
@@ -137,6 +149,7 @@ internal static class RebalancePlans
 
     // A new task does not find the files on another node, or it waits for a cluster volume that the old task uses. Volumes without a name
     // contain only temporary files.
-    private static bool UsesFiles(TaskSpec? task) => TaskVolumes.GetRequests(task).Count > 0
+    private static bool UsesFiles(TaskSpec? task) =>
+        TaskVolumes.GetRequests(task).Count > 0
         || task?.Container?.Mounts.Any(static m => m.Source.Length > 0 && m.Type is not (MountType.Tmpfs or MountType.Npipe)) == true;
 }

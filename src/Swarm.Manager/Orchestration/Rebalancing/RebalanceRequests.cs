@@ -51,14 +51,16 @@ internal static class RebalanceRequests
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the request has {moves.Count} moves: use from 1 to {MaxMoves}, for example those of a plan");
+                $"the request has {moves.Count} moves: use from 1 to {MaxMoves}, for example those of a plan"
+            );
         }
 
         if (IsActive(Read(tx)))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "tasks are already moving. Wait until all moves have ended, or stop them with 'swarmctl service rebalance --stop'");
+                "tasks are already moving. Wait until all moves have ended, or stop them with 'swarmctl service rebalance --stop'"
+            );
         }
 
         var status = new RebalanceStatus
@@ -122,9 +124,14 @@ internal static class RebalanceRequests
 
         ManagedKinds.EnsureExists(tx, Kind, "The last request to move tasks. The managers write these resources.");
 
-        tx.Create(new Resource
-        {
-            Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = Kind, Payload = Any.Pack(content),
-        });
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = Kind,
+                Payload = Any.Pack(content),
+            }
+        );
     }
 }

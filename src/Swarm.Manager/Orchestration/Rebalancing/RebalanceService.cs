@@ -31,7 +31,8 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
         StoreWriter writer,
         TimeProvider time,
         PlacementOptions? placement = null,
-        Func<CancellationToken, Task<StoreView>>? read = null)
+        Func<CancellationToken, Task<StoreView>>? read = null
+    )
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(time);
@@ -70,6 +71,7 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
                 write(tx);
                 return RebalanceRequests.Read;
             },
-            context.CancellationToken);
+            context.CancellationToken
+        );
     }
 }

@@ -41,14 +41,21 @@ internal sealed class NodeRemoval : IController
     public bool Reconcile(IControllerContext context) => !_work.TryProcessAll(context, TryOrphan);
 
     private static bool TryOrphan(IControllerContext context, string id) =>
-        context.Head.Get<ClusterTask>(id) is not { } task || !IsLost(task, context.Head) || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
+        context.Head.Get<ClusterTask>(id) is not { } task
+        || !IsLost(task, context.Head)
+        || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
 
-    private static void Orphan(IStoreTransaction tx, ClusterTask task) => tx.Update(task.WithStatus(new ClusterTaskStatus
-    {
-        State = TaskState.Orphaned,
-        Message = OrphanedMessage,
-        Timestamp = tx.Now,
-    }));
+    private static void Orphan(IStoreTransaction tx, ClusterTask task) =>
+        tx.Update(
+            task.WithStatus(
+                new ClusterTaskStatus
+                {
+                    State = TaskState.Orphaned,
+                    Message = OrphanedMessage,
+                    Timestamp = tx.Now,
+                }
+            )
+        );
 
     private static bool IsLost(ClusterTask task, IStoreReader head) =>
         task.NodeId.Length > 0 && !task.ObservedState().IsTerminal() && head.Get<Node>(task.NodeId) is null;

@@ -36,8 +36,11 @@ internal sealed class ServiceRemoval : IController
         {
             while (_tasks.TryPeek(out string? id))
             {
-                if (context.Head.Get<ClusterTask>(id) is { } task && IsOrphan(task, context.Head)
-                    && !context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(id, TaskState.Remove)))
+                if (
+                    context.Head.Get<ClusterTask>(id) is { } task
+                    && IsOrphan(task, context.Head)
+                    && !context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(id, TaskState.Remove))
+                )
                 {
                     return true;
                 }

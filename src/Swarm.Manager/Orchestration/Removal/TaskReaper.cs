@@ -47,9 +47,12 @@ internal sealed class TaskReaper : IController
         {
             // The limit of restart attempts decides how many tasks a slot keeps. Also a new limit can allow fewer tasks than the history limit
             // of the cluster did. A new run of a job makes the oldest run obsolete.
-            if (change.Old is not Service before || MaxAttempts(before) != MaxAttempts(service)
+            if (
+                change.Old is not Service before
+                || MaxAttempts(before) != MaxAttempts(service)
                 || before.GetRun() != service.GetRun()
-                || JobRuns.GetHistory(before.Spec?.Annotations) != JobRuns.GetHistory(service.Spec?.Annotations))
+                || JobRuns.GetHistory(before.Spec?.Annotations) != JobRuns.GetHistory(service.Spec?.Annotations)
+            )
             {
                 EnqueueAll(head.TasksByService(service.Id), head);
             }
@@ -65,8 +68,11 @@ internal sealed class TaskReaper : IController
     {
         while (_deletable.TryPeek(out string? id))
         {
-            if (context.Head.Get<ClusterTask>(id) is { } task && CanDelete(task, context.Head)
-                && !context.TryUpdateOrSkip(task, tx => tx.Remove<ClusterTask>(id)))
+            if (
+                context.Head.Get<ClusterTask>(id) is { } task
+                && CanDelete(task, context.Head)
+                && !context.TryUpdateOrSkip(task, tx => tx.Remove<ClusterTask>(id))
+            )
             {
                 return true;
             }
@@ -148,8 +154,6 @@ internal sealed class TaskReaper : IController
         long keep = attempts > 0 ? (long)Math.Min(attempts, long.MaxValue - 1) + 1 : Math.Max(limit, 1);
         SlotTasks slot = new(address.Key.GetTasks(service, head));
         long excess = slot.All.Length - keep;
-        return excess <= 0
-            ? []
-            : [.. slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess)];
+        return excess <= 0 ? [] : [.. slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess)];
     }
 }

@@ -40,7 +40,8 @@ internal sealed class EndingTasks(NodeSet nodes)
     {
         switch (change.Subject)
         {
-            case ClusterTask task when MayStartFirst(task) && IsStarting(change.Old as ClusterTask) != IsStarting(change.New as ClusterTask):
+            case ClusterTask task
+                when MayStartFirst(task) && IsStarting(change.Old as ClusterTask) != IsStarting(change.New as ClusterTask):
                 CheckSlot(task, head);
                 break;
             case Service service when change.Action == ChangeAction.Remove:

@@ -49,7 +49,8 @@ internal sealed class PluginComparison
     {
         string[] groups =
         [
-            .. _managers.Values.GroupBy(static m => m.Plugins, static m => m.Name)
+            .. _managers
+                .Values.GroupBy(static m => m.Plugins, static m => m.Name)
                 .Select(static g => $"{string.Join(", ", g)}: {(g.Key.Length > 0 ? g.Key : "none")}"),
         ];
         return groups.Length < 2

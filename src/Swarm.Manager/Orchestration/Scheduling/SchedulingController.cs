@@ -148,16 +148,28 @@ internal sealed class SchedulingController : IController
     {
         if (tx.Get<Volume>(volumeId) is { } volume && volume.FindStatus(nodeId) is null)
         {
-            tx.Update(volume.WithStatus(nodeId, new VolumePublishStatus { NodeId = nodeId, State = VolumePublishStatus.Types.State.PendingPublish }));
+            tx.Update(
+                volume.WithStatus(
+                    nodeId,
+                    new VolumePublishStatus { NodeId = nodeId, State = VolumePublishStatus.Types.State.PendingPublish }
+                )
+            );
         }
     }
 
-    private static void End(IStoreTransaction tx, ClusterTask task) => tx.Update(PendingReason.With(task, "").WithStatus(new ClusterTaskStatus
-    {
-        State = TaskState.Shutdown,
-        Message = "shut down before it was assigned to a node",
-        Timestamp = tx.Now,
-    }));
+    private static void End(IStoreTransaction tx, ClusterTask task) =>
+        tx.Update(
+            PendingReason
+                .With(task, "")
+                .WithStatus(
+                    new ClusterTaskStatus
+                    {
+                        State = TaskState.Shutdown,
+                        Message = "shut down before it was assigned to a node",
+                        Timestamp = tx.Now,
+                    }
+                )
+        );
 
     // A task with the desired state REMOVE needs no change: it is deleted.
     private static bool IsUnwanted(ClusterTask task) =>

@@ -34,12 +34,20 @@ internal static class NodeReturn
     {
         foreach (ClusterTask task in slot.All)
         {
-            if (task.DesiredState == TaskState.Shutdown && task.ObservedState() <= TaskState.Running
+            if (
+                task.DesiredState == TaskState.Shutdown
+                && task.ObservedState() <= TaskState.Running
                 && GetMark(task) is { Length: 0 }
-                && head.Get<Node>(task.NodeId) is { } node && !node.HasLost(task))
+                && head.Get<Node>(task.NodeId) is { } node
+                && !node.HasLost(task)
+            )
             {
                 return new SlotDecision(
-                    new SlotInfo(SlotState.Active, task.NodeId, true), task, Write(task, slot, CanContinue(task, service, slot, head)), null);
+                    new SlotInfo(SlotState.Active, task.NodeId, true),
+                    task,
+                    Write(task, slot, CanContinue(task, service, slot, head)),
+                    null
+                );
             }
         }
 
@@ -54,20 +62,21 @@ internal static class NodeReturn
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);
 
     // A task that does not continue loses the mark. Its node now stops it, so it cannot continue later.
-    private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) => tx =>
-    {
-        if (!continues)
+    private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) =>
+        tx =>
         {
-            tx.Update(WithMark(task, null));
-            return;
-        }
+            if (!continues)
+            {
+                tx.Update(WithMark(task, null));
+                return;
+            }
 
-        tx.Update(WithMark(task, Continued).WithDesiredState(slot.Goal));
-        foreach (ClusterTask replacement in slot.Runnable)
-        {
-            tx.SetDesiredState(replacement.Id, TaskState.Shutdown);
-        }
-    };
+            tx.Update(WithMark(task, Continued).WithDesiredState(slot.Goal));
+            foreach (ClusterTask replacement in slot.Runnable)
+            {
+                tx.SetDesiredState(replacement.Id, TaskState.Shutdown);
+            }
+        };
 
     private static string? GetMark(ClusterTask task) =>
         task.Annotations is { } annotations && annotations.Labels.TryGetValue(Label, out string? mark) ? mark : null;

@@ -14,7 +14,8 @@ internal static class NodeRules
 
     /// <summary>Whether a change of a node can affect its tasks, or allow new tasks.</summary>
     public static bool CanAffectTasks(Node? before, Node? after) =>
-        before is null || after is null
+        before is null
+        || after is null
         || before.Status?.State != after.Status?.State
         || before.IsLeaving() != after.IsLeaving()
         || before.HasEnded() != after.HasEnded()

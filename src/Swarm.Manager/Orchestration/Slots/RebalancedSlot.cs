@@ -31,8 +31,12 @@ internal static class RebalancedSlot
 
         foreach (ClusterTask task in slot.Runnable)
         {
-            if (RebalanceLabels.GetReplaced(task) != main.Id || task.ObservedState().IsTerminal() || NodeDrain.MustLeave(task, head)
-                || TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId)))
+            if (
+                RebalanceLabels.GetReplaced(task) != main.Id
+                || task.ObservedState().IsTerminal()
+                || NodeDrain.MustLeave(task, head)
+                || TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
+            )
             {
                 continue;
             }

@@ -43,8 +43,13 @@ internal sealed class ServiceEntry(Service service)
     public bool Refresh(Service now)
     {
         Service = now;
-        if (_isBuilt && ReferenceEquals(_spec, now.Spec) && Equals(_version, now.SpecVersion)
-            && Equals(_updateStarted, now.UpdateStatus?.StartedAt) && Equals(_jobStatus, now.JobStatus))
+        if (
+            _isBuilt
+            && ReferenceEquals(_spec, now.Spec)
+            && Equals(_version, now.SpecVersion)
+            && Equals(_updateStarted, now.UpdateStatus?.StartedAt)
+            && Equals(_jobStatus, now.JobStatus)
+        )
         {
             return false;
         }

@@ -20,8 +20,7 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
     public static SlotKey Numbered(ulong slot) => new(slot, "");
 
     /// <summary>Gets the number that tasks in this slot have.</summary>
-    public ulong ToTaskSlot(Service service) =>
-        service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Slot - 1 : Slot;
+    public ulong ToTaskSlot(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Slot - 1 : Slot;
 
     /// <summary>Gets the tasks in this slot of a service.</summary>
     public IEnumerable<ClusterTask> GetTasks(Service service, IStoreReader state) =>

@@ -24,7 +24,14 @@ internal static class SlotPlanner
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change.</returns>
     public static SlotDecision Plan(
-        Service service, SlotKey key, SlotTasks slot, bool mayReplace, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+        Service service,
+        SlotKey key,
+        SlotTasks slot,
+        bool mayReplace,
+        IStoreReader head,
+        DateTimeOffset now,
+        OrchestrationOptions options
+    )
     {
         if (NodeReturn.Plan(service, slot, head) is { } returned)
         {
@@ -45,9 +52,7 @@ internal static class SlotPlanner
         }
 
         bool waits = main.DesiredState < slot.Goal;
-        DateTimeOffset due = waits
-            ? RestartSupervisor.GetStartTime(main, slot, head, now, options)
-            : now;
+        DateTimeOffset due = waits ? RestartSupervisor.GetStartTime(main, slot, head, now, options) : now;
         bool early = due > now;
         ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
@@ -74,13 +79,14 @@ internal static class SlotPlanner
     // A separate method. Otherwise each call of the others would allocate memory for the lambda, even without a write.
     internal static Action<IStoreTransaction> Write(ClusterTask task, TaskState desired) => tx => tx.SetDesiredState(task.Id, desired);
 
-    private static Action<IStoreTransaction> Keep(ClusterTask task) => tx =>
-    {
-        if (tx.Get<ClusterTask>(task.Id) is { } current)
+    private static Action<IStoreTransaction> Keep(ClusterTask task) =>
+        tx =>
         {
-            tx.Update(current.WithReplacement(false));
-        }
-    };
+            if (tx.Get<ClusterTask>(task.Id) is { } current)
+            {
+                tx.Update(current.WithReplacement(false));
+            }
+        };
 
     private static SlotDecision PlanInactive(SlotTasks slot)
     {
@@ -93,7 +99,14 @@ internal static class SlotPlanner
     }
 
     private static SlotDecision PlanSuccessor(
-        Service service, SlotKey key, SlotTasks slot, ClusterTask main, bool mayReplace, IStoreReader head, SlotInfo info)
+        Service service,
+        SlotKey key,
+        SlotTasks slot,
+        ClusterTask main,
+        bool mayReplace,
+        IStoreReader head,
+        SlotInfo info
+    )
     {
         if (!mayReplace || !RestartSupervisor.ShouldRestart(main, slot))
         {
@@ -164,7 +177,11 @@ internal static class SlotPlanner
 
         bool startFirst = UpdateRules.Of(service).StartFirst;
         bool prepares = main.DesiredState < TaskState.Running && (early || PullBeforeStop.IsPreparing(main));
-        return slot.Runnable.LastOrDefault(t => t.Id != main.Id && t.ObservedState() == TaskState.Running && !NodeDrain.MustLeave(t, head)
-            && (startFirst || (prepares && t.IsBeingReplaced())));
+        return slot.Runnable.LastOrDefault(t =>
+            t.Id != main.Id
+            && t.ObservedState() == TaskState.Running
+            && !NodeDrain.MustLeave(t, head)
+            && (startFirst || (prepares && t.IsBeingReplaced()))
+        );
     }
 }

@@ -55,7 +55,8 @@ internal sealed class SlotTasks
     }
 
     /// <summary>Gets the tasks that belong to one run of a job.</summary>
-    public SlotTasks OfRun(ulong run) => Array.TrueForAll(All, t => t.GetRun() == run) ? this : new(All.Where(t => t.GetRun() == run), Goal);
+    public SlotTasks OfRun(ulong run) =>
+        Array.TrueForAll(All, t => t.GetRun() == run) ? this : new(All.Where(t => t.GetRun() == run), Goal);
 
     private static bool IsNeeded(ClusterTask task) => task.DesiredState < TaskState.Remove;
 

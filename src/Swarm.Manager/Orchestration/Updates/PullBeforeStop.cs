@@ -19,8 +19,9 @@ internal static class PullBeforeStop
     private static readonly HashSet<string?> _independentReasons =
     [
         PendingReason.NoNodes,
-        .. new[] { NodeNotReady, NodeNotDescribed, MissingPlugin, ConstraintNotMet, UnsupportedPlatform, NetworkNotReachable }
-            .Select(PendingReason.ToLabelValue),
+        .. new[] { NodeNotReady, NodeNotDescribed, MissingPlugin, ConstraintNotMet, UnsupportedPlatform, NetworkNotReachable }.Select(
+            PendingReason.ToLabelValue
+        ),
     ];
 
     /// <summary>
@@ -28,8 +29,10 @@ internal static class PullBeforeStop
     /// </summary>
     public static ClusterTask? FindOldTask(Service service, SlotTasks slot)
     {
-        if (service.Spec?.Task?.Container is null
-            || Array.Exists(slot.All, t => Equals(t.SpecVersion, service.SpecVersion) && RestartSupervisor.EndedByItself(t)))
+        if (
+            service.Spec?.Task?.Container is null
+            || Array.Exists(slot.All, t => Equals(t.SpecVersion, service.SpecVersion) && RestartSupervisor.EndedByItself(t))
+        )
         {
             return null;
         }

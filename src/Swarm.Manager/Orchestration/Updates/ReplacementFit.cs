@@ -121,7 +121,8 @@ internal sealed class ReplacementFit(PlacementOptions options)
     {
         if (_newTask is null || _newTask.ServiceId != service.Id || !ReferenceEquals(_newTaskSpec, service.Spec))
         {
-            _newTask = TaskFactory.Create(NewTask, service, null, 1, "", TaskState.Ready, Timestamp.FromDateTimeOffset(now))
+            _newTask = TaskFactory
+                .Create(NewTask, service, null, 1, "", TaskState.Ready, Timestamp.FromDateTimeOffset(now))
                 .WithNetworks(GetNetworks(service, head));
             _newTaskSpec = service.Spec;
         }
@@ -132,9 +133,11 @@ internal sealed class ReplacementFit(PlacementOptions options)
     // A suitable node has the drivers of all networks.
     private static IEnumerable<NetworkAttachment> GetNetworks(Service service, IStoreReader head)
     {
-        IEnumerable<Network?> networks = NetworkUsers.GetNetworks(service.Spec?.Task, service.Spec)
+        IEnumerable<Network?> networks = NetworkUsers
+            .GetNetworks(service.Spec?.Task, service.Spec)
             .Select(n => head.Get<Network>(n.Target) ?? head.GetByName<Network>(n.Target));
-        return networks.Append(NetworkUsers.NeedsIngress(service.Spec?.Endpoint) ? NetworkUsers.FindIngress(head) : null)
+        return networks
+            .Append(NetworkUsers.NeedsIngress(service.Spec?.Endpoint) ? NetworkUsers.FindIngress(head) : null)
             .OfType<Network>()
             .Select(static n => new NetworkAttachment { Network = n });
     }

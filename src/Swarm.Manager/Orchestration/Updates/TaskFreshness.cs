@@ -40,12 +40,16 @@ internal static class TaskFreshness
             return false;
         }
 
-        if (!(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint) || GatewayPort.Of(task) != GatewayPort.Of(service.Spec))
+        if (
+            !(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint)
+            || GatewayPort.Of(task) != GatewayPort.Of(service.Spec)
+        )
         {
             return true;
         }
 
-        TaskSpec? current = task.Spec, desired = service.Spec?.Task;
+        TaskSpec? current = task.Spec,
+            desired = service.Spec?.Task;
         if (ReferenceEquals(current, desired) || Equals(current, desired))
         {
             return false;
@@ -65,7 +69,10 @@ internal static class TaskFreshness
         }
 
         return !SpecForm.HasSameWork(current, desired)
-            || (!(current.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement) && (node is null || !NodeFit.Allows(desired, node)));
+            || (
+                !(current.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement)
+                && (node is null || !NodeFit.Allows(desired, node))
+            );
     }
 
     private static TaskSpec WithoutPullOptions(TaskSpec spec) =>

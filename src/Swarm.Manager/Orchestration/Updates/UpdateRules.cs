@@ -13,7 +13,13 @@ namespace Swarm.Orchestration.Updates;
 /// <param name="MaxFailureRatio">The tolerated ratio of failed slots to all slots of the update.</param>
 /// <param name="StartFirst">Whether new tasks start before the old tasks stop.</param>
 internal readonly record struct UpdateRules(
-    ulong Parallelism, TimeSpan Delay, TimeSpan Monitor, UpdateConfig.Types.FailureAction OnFailure, float MaxFailureRatio, bool StartFirst)
+    ulong Parallelism,
+    TimeSpan Delay,
+    TimeSpan Monitor,
+    UpdateConfig.Types.FailureAction OnFailure,
+    float MaxFailureRatio,
+    bool StartFirst
+)
 {
     /// <summary>Gets the current rules of a service. By default, one slot is updated at a time.</summary>
     public static UpdateRules Of(Service service)
@@ -26,7 +32,8 @@ internal readonly record struct UpdateRules(
             AtLeastZero((config?.Monitor).OrDefault(SwarmDefaults.UpdateMonitor)),
             config?.FailureAction ?? UpdateConfig.Types.FailureAction.Pause,
             config?.MaxFailureRatio ?? 0,
-            config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst);
+            config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
+        );
     }
 
     /// <summary>Whether the service is returning to its previous spec.</summary>

@@ -19,7 +19,11 @@ namespace Swarm.Orchestration.Updates;
 /// <param name="options">The timeouts.</param>
 /// <param name="fit">Checks whether new tasks would get a node.</param>
 /// <param name="readSlot">Reads the tasks of a slot of a service.</param>
-internal sealed class UpdateSupervisor(OrchestrationOptions options, ReplacementFit fit, Func<IStoreReader, string, SlotKey, SlotTasks> readSlot)
+internal sealed class UpdateSupervisor(
+    OrchestrationOptions options,
+    ReplacementFit fit,
+    Func<IStoreReader, string, SlotKey, SlotTasks> readSlot
+)
 {
     // How often an update that tolerates failures checks again whether a node is suitable for a slot.
     private static readonly TimeSpan NoNodeRetryInterval = TimeSpan.FromMinutes(1);
@@ -35,7 +39,14 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     /// <param name="head">The current state.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The time to check the slot again. Null means after the next change.</returns>
-    public DateTimeOffset? CheckSlot(ServiceEntry entry, SlotKey key, SlotTasks slot, ClusterTask? main, IStoreReader head, DateTimeOffset now)
+    public DateTimeOffset? CheckSlot(
+        ServiceEntry entry,
+        SlotKey key,
+        SlotTasks slot,
+        ClusterTask? main,
+        IStoreReader head,
+        DateTimeOffset now
+    )
     {
         UpdateProgress progress = entry.Update;
         progress.SetDirty(key, main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head)));
@@ -49,7 +60,9 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         (Service service, UpdateProgress progress) = (entry.Service, entry.Update);
         if (!UpdateRules.IsActive(service))
         {
-            return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service) ? Write(service, State.Updating, "update in progress") : default;
+            return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service)
+                ? Write(service, State.Updating, "update in progress")
+                : default;
         }
 
         UpdateRules rules = UpdateRules.Of(service);
@@ -69,11 +82,13 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     // Separate methods. Otherwise each call of the others would allocate memory for the lambdas, even without a write.
     private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
-    private static Step Fail(Service service, UpdateRules rules, string failure) => new(tx => HandleFailure(tx, service.Id, rules, failure));
+    private static Step Fail(Service service, UpdateRules rules, string failure) =>
+        new(tx => HandleFailure(tx, service.Id, rules, failure));
 
     private static Step Complete(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
     {
-        DateTimeOffset? due = rules.OnFailure == UpdateConfig.Types.FailureAction.Continue ? null : progress.LastStart?.After(rules.Monitor);
+        DateTimeOffset? due =
+            rules.OnFailure == UpdateConfig.Types.FailureAction.Continue ? null : progress.LastStart?.After(rules.Monitor);
         if (due > now)
         {
             return new Step(Write: null, due);
@@ -137,11 +152,18 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     private static bool WaitsForProgram(Service service, PlacementFailure failure) =>
         service.Spec?.Task?.Placement is { } placement
         && placement.Constraints.Any(static c => c.StartsWith(ProgramLabels.ConstraintPrefix, StringComparison.Ordinal))
-        && failure.Counts.Any(static c => c.Reason
-            is PlacementReason.ConstraintNotMet or PlacementReason.NodeNotReady or PlacementReason.NodeNotDescribed);
+        && failure.Counts.Any(static c =>
+            c.Reason is PlacementReason.ConstraintNotMet or PlacementReason.NodeNotReady or PlacementReason.NodeNotDescribed
+        );
 
     private static Action<IStoreTransaction> Replace(
-        Service service, UpdateProgress progress, SlotKey key, SlotTasks slot, UpdateRules rules, IStoreReader head)
+        Service service,
+        UpdateProgress progress,
+        SlotKey key,
+        SlotTasks slot,
+        UpdateRules rules,
+        IStoreReader head
+    )
     {
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
         bool keepOld = rules.StartFirst && runs;
@@ -273,8 +295,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
 
     /// <summary>Whether the work of a task has ended without an error, and the restart policy does not start it again.</summary>
     public static bool CompletedAsExpected(ClusterTask task) =>
-        task.ObservedState() == TaskState.Complete
-        && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
+        task.ObservedState() == TaskState.Complete && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
 
     private static string? GetFailure(UpdateProgress progress, UpdateRules rules)
     {
@@ -297,9 +318,14 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         {
             UpdateStatus status = new()
             {
-                State = State.RollbackStarted, StartedAt = tx.Now, Message = $"update rolled back due to {failure}",
+                State = State.RollbackStarted,
+                StartedAt = tx.Now,
+                Message = $"update rolled back due to {failure}",
             };
-            (ServiceSpec spec, ObjectVersion? version) = (ScaledReplicas.Resolve(service.PreviousSpec, service.Spec), service.PreviousSpecVersion);
+            (ServiceSpec spec, ObjectVersion? version) = (
+                ScaledReplicas.Resolve(service.PreviousSpec, service.Spec),
+                service.PreviousSpecVersion
+            );
             if (GatewayAddresses.FindTaken(tx, spec, service) is { } taken)
             {
                 // This is no longer the previous spec, so it needs a new version.
@@ -307,12 +333,14 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
                 status.Message += $". The labels for gateways stay, because service {taken.Service} is now published at {taken.Address}";
             }
 
-            tx.Update(service
-                .WithSpec(spec)
-                .WithSpecVersion(version ?? new ObjectVersion { Index = tx.EntryIndex })
-                .WithPreviousSpec(null)
-                .WithPreviousSpecVersion(null)
-                .WithUpdateStatus(status));
+            tx.Update(
+                service
+                    .WithSpec(spec)
+                    .WithSpecVersion(version ?? new ObjectVersion { Index = tx.EntryIndex })
+                    .WithPreviousSpec(null)
+                    .WithPreviousSpecVersion(null)
+                    .WithUpdateStatus(status)
+            );
         }
         else
         {
@@ -325,13 +353,17 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         Service service = tx.Get<Service>(serviceId)!;
         bool begins = state == State.Updating;
         bool ends = state is State.Completed or State.RollbackCompleted;
-        tx.Update(service.WithUpdateStatus(new UpdateStatus
-        {
-            State = state,
-            StartedAt = begins ? tx.Now : service.UpdateStatus?.StartedAt,
-            CompletedAt = ends ? tx.Now : null,
-            Message = message,
-        }));
+        tx.Update(
+            service.WithUpdateStatus(
+                new UpdateStatus
+                {
+                    State = state,
+                    StartedAt = begins ? tx.Now : service.UpdateStatus?.StartedAt,
+                    CompletedAt = ends ? tx.Now : null,
+                    Message = message,
+                }
+            )
+        );
     }
 
     private static Node? NodeOf(ClusterTask task, IStoreReader head) => task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;

@@ -24,7 +24,9 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
     {
         OverlayNetwork[] networks = [.. desired.Networks.Where(static n => n.Endpoints.Any(static e => e.IsExternal))];
         HashSet<(string, IPAddress)> needed =
-            [.. networks.SelectMany(n => n.BalancerAddresses.Select(a => (OverlayPlan.SandboxOf(desired.Owner, n), a)))];
+        [
+            .. networks.SelectMany(n => n.BalancerAddresses.Select(a => (OverlayPlan.SandboxOf(desired.Owner, n), a))),
+        ];
         foreach ((string, IPAddress) gone in _servers.Keys.Except(needed).ToArray())
         {
             Stop(gone);
@@ -35,7 +37,8 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
             return;
         }
 
-        Dictionary<string, DnsZone> tasks = names.GetNamesOfTasks(desired, static e => e.IsExternal ? e.Name : "")
+        Dictionary<string, DnsZone> tasks = names
+            .GetNamesOfTasks(desired, static e => e.IsExternal ? e.Name : "")
             .ToDictionary(static t => t.Key, static t => new DnsZone(t.Value), StringComparer.Ordinal);
         foreach (OverlayNetwork network in networks)
         {

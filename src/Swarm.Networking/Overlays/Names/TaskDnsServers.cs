@@ -30,9 +30,13 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
     public void Update(HostNetworks desired, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
     {
         _upstreams = desired.DnsServers ?? options.Upstreams;
-        Dictionary<string, DnsNetwork[]> zones = names.GetNamesOfTasks(desired, static e => !e.IsExternal || e.HasDnsServer ? e.Namespace : "");
+        Dictionary<string, DnsNetwork[]> zones = names.GetNamesOfTasks(desired, static e =>
+            !e.IsExternal || e.HasDnsServer ? e.Namespace : ""
+        );
         HashSet<string> shared =
-            [.. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.HasDnsServer).Select(static e => e.Namespace)];
+        [
+            .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.HasDnsServer).Select(static e => e.Namespace),
+        ];
         foreach (string gone in _servers.Keys.Except(zones.Keys).ToArray())
         {
             Stop(gone);
@@ -61,29 +65,44 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
 
         // If the host replaces its /etc/resolv.conf, the kernel removes the mount that hides this file from the task. The task then uses
         // the servers of the host. So queries to these servers are also redirected.
-        IPAddress[] servers = found.IsShared ? [Address] :
-        [
-            .. _upstreams.Where(static u => u.Port == DnsPort && u.AddressFamily == AddressFamily.InterNetwork).Select(static u => u.Address)
-                .Prepend(Address).Distinct(),
-        ];
+        IPAddress[] servers = found.IsShared
+            ? [Address]
+            :
+            [
+                .. _upstreams
+                    .Where(static u => u.Port == DnsPort && u.AddressFamily == AddressFamily.InterNetwork)
+                    .Select(static u => u.Address)
+                    .Prepend(Address)
+                    .Distinct(),
+            ];
         var rules = new List<PacketRule>();
-        (IpvsProtocol, IPEndPoint)[] listeners = [(IpvsProtocol.Udp, found.Server.UdpEndPoint), (IpvsProtocol.Tcp, found.Server.TcpEndPoint)];
+        (IpvsProtocol, IPEndPoint)[] listeners =
+        [
+            (IpvsProtocol.Udp, found.Server.UdpEndPoint),
+            (IpvsProtocol.Tcp, found.Server.TcpEndPoint),
+        ];
         PacketHook hook = found.IsShared ? PacketHook.TranslateLocalFirst : PacketHook.TranslateLocal;
         foreach ((IpvsProtocol protocol, IPEndPoint at) in listeners)
         {
             var server = new IPNetwork(Address, 32);
             var target = new PacketTarget(Address, (ushort)at.Port, 1);
-            rules.AddRange(servers.Select(s => new PacketRule(hook, new PacketAction.Redirect([target]))
-            {
-                Source = found.IsShared ? new IPNetwork(IPAddress.Loopback, 32) : null,
-                Destination = new IPNetwork(s, 32), Protocol = protocol, Port = DnsPort,
-            }));
-            rules.Add(new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null, DnsPort))
-            {
-                Source = server,
-                Protocol = protocol,
-                SourcePort = (ushort)at.Port,
-            });
+            rules.AddRange(
+                servers.Select(s => new PacketRule(hook, new PacketAction.Redirect([target]))
+                {
+                    Source = found.IsShared ? new IPNetwork(IPAddress.Loopback, 32) : null,
+                    Destination = new IPNetwork(s, 32),
+                    Protocol = protocol,
+                    Port = DnsPort,
+                })
+            );
+            rules.Add(
+                new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null, DnsPort))
+                {
+                    Source = server,
+                    Protocol = protocol,
+                    SourcePort = (ushort)at.Port,
+                }
+            );
         }
 
         yield return new RulesEntry(false, rules);

@@ -31,7 +31,9 @@ internal static class ClientAddressRules
         return
         [
             .. own.Concat(kept.ExceptClients).Where(r => r.BaseAddress.AddressFamily == family).Select(r => translate with { Source = r }),
-            .. kept.ExceptTasks.Where(a => a.AddressFamily == family).Select(a => translate with { Destination = SandboxRules.SingleAddress(a) }),
+            .. kept
+                .ExceptTasks.Where(a => a.AddressFamily == family)
+                .Select(a => translate with { Destination = SandboxRules.SingleAddress(a) }),
         ];
     }
 
@@ -54,7 +56,8 @@ internal static class ClientAddressRules
         yield return FromClient(PacketHook.MarkArriving, "ct mark set @ll,64,32");
         yield return new PacketRule(PacketHook.MarkArriving, new PacketAction.Statement("ct mark != 0 meta mark set ct mark"))
         {
-            In = OverlayPlan.Bridge, Source = subnet,
+            In = OverlayPlan.Bridge,
+            Source = subnet,
         };
         if (hasIpvs)
         {
@@ -78,20 +81,24 @@ internal static class ClientAddressRules
         // A strict check of the source would drop packets of clients, because the route to them uses the link to the host.
         yield return new SettingEntry($"net/ipv4/conf/{OverlayPlan.Bridge}/rp_filter", "2");
         string own = Format(OverlayPlan.LinkAddressOf(network.BalancerAddresses));
-        IEnumerable<string> arriving = network.Subnets.Select(s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6
-            ? $"ip6 daddr {s} ip6 saddr != {s} ip6 saddr != fe80::/10 ip6 saddr != :: ether daddr set {own}"
-            : $"ip daddr {s} ip saddr != {s} ether daddr set {own}");
+        IEnumerable<string> arriving = network.Subnets.Select(s =>
+            s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6
+                ? $"ip6 daddr {s} ip6 saddr != {s} ip6 saddr != fe80::/10 ip6 saddr != :: ether daddr set {own}"
+                : $"ip daddr {s} ip saddr != {s} ether daddr set {own}"
+        );
 
         // The mark has the bytes in the order of this machine. It must not select a route for the packets of the tunnel.
         string map = string.Join(", ", kept.Balancers.Select(static b => $"{BitConverter.ToUInt32(b.GetAddressBytes(), 2)} : {Format(b)}"));
         string leaving = $"ether daddr set meta mark map {{ {map} }} ether saddr set {own} meta mark set 0 fwd to \"{OverlayPlan.Bridge}\"";
-        string tunnel = OverlayPlan.TunnelOf(network), uplink = OverlayPlan.UplinkOf(network);
+        string tunnel = OverlayPlan.TunnelOf(network),
+            uplink = OverlayPlan.UplinkOf(network);
         yield return new FrameRulesEntry(
             [
                 new NftChain("arriving", [.. arriving]) { Hook = new NftHook("filter", "ingress", 0) { Device = tunnel } },
                 new NftChain("leaving", map.Length > 0 ? [leaving] : []) { Hook = new NftHook("filter", "egress", 0) { Device = uplink } },
             ],
-            [tunnel, uplink, OverlayPlan.Bridge]);
+            [tunnel, uplink, OverlayPlan.Bridge]
+        );
     }
 
     /// <summary>Tries the rules in an empty namespace.</summary>
@@ -101,13 +108,15 @@ internal static class ClientAddressRules
         IPAddress balancer = IPAddress.Parse("192.0.2.1");
         var network = new OverlayNetwork("trial", 1, [IPNetwork.Parse("192.0.2.0/24")], [balancer])
         {
-            HasUplink = true, KeptAddresses = new KeptAddresses([OverlayPlan.LinkAddressOf([balancer])]),
+            HasUplink = true,
+            KeptAddresses = new KeptAddresses([OverlayPlan.LinkAddressOf([balancer])]),
         };
         FrameRulesEntry frames = RedirectFrames(network).OfType<FrameRulesEntry>().Single();
         try
         {
             using NetworkNamespace empty = FrameRules.CreateNamespace(frames);
-            string script = frames.ToTable("trial").ToScript()
+            string script =
+                frames.ToTable("trial").ToScript()
                 + NftRules.ToTable(new RulesEntry(false, [.. MarkReplies(network, balancer, hasIpvs)]), "trial").ToScript();
             return FirewallTool.TryRun(empty, "nft", ["-f", "-"], script, out _, out _);
         }

@@ -17,8 +17,11 @@ internal sealed record KeptAddresses(IReadOnlyList<PhysicalAddress> Balancers)
     /// <summary>The ranges of clients whose addresses are translated, because tasks have other routes to them.</summary>
     public IReadOnlyList<IPNetwork> ExceptClients { get; init; } = [];
 
-    public bool Equals(KeptAddresses? other) => other is not null && Balancers.SequenceEqual(other.Balancers)
-        && ExceptTasks.SequenceEqual(other.ExceptTasks) && ExceptClients.SequenceEqual(other.ExceptClients);
+    public bool Equals(KeptAddresses? other) =>
+        other is not null
+        && Balancers.SequenceEqual(other.Balancers)
+        && ExceptTasks.SequenceEqual(other.ExceptTasks)
+        && ExceptClients.SequenceEqual(other.ExceptClients);
 
     public override int GetHashCode() => Balancers.Count;
 }

@@ -16,7 +16,9 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
     // A port keeps its socket if only its service or its target changes.
     private static readonly EqualityComparer<PublishedPort> SameSocket = EqualityComparer<PublishedPort>.Create(
-        static (a, b) => a?.Protocol == b?.Protocol && a?.Port == b?.Port && Equals(a?.HostAddress, b?.HostAddress), static p => p.Port);
+        static (a, b) => a?.Protocol == b?.Protocol && a?.Port == b?.Port && Equals(a?.HostAddress, b?.HostAddress),
+        static p => p.Port
+    );
 
     private readonly Dictionary<PublishedPort, Socket> _reserved = new(SameSocket);
 
@@ -33,7 +35,9 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         // The tunnels need their port. Without it, the tasks of this host would lose their connections to all other hosts.
         if (needed.RemoveWhere(p => p.Protocol == IpvsProtocol.Udp && p.Port == desired.TunnelPort) > 0)
         {
-            unpublished.Add(Fail(IpvsProtocol.Udp, desired.TunnelPort, "the traffic between tasks uses it. Publish another port", null, failures));
+            unpublished.Add(
+                Fail(IpvsProtocol.Udp, desired.TunnelPort, "the traffic between tasks uses it. Publish another port", null, failures)
+            );
         }
 
         foreach (PublishedPort gone in _reserved.Keys.Except(needed, SameSocket).ToArray())
@@ -51,11 +55,19 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         }
 
         Unpublished = unpublished;
-        HashSet<(IpvsProtocol, ushort)> taken = [.. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port))];
-        return taken.Count == 0 ? desired : desired with
-        {
-            Networks = [.. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] })],
-        };
+        HashSet<(IpvsProtocol, ushort)> taken =
+        [
+            .. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port)),
+        ];
+        return taken.Count == 0
+            ? desired
+            : desired with
+            {
+                Networks =
+                [
+                    .. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] }),
+                ],
+            };
     }
 
     public void Dispose()
@@ -112,17 +124,35 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
                 // This host does not have the address now. The next call tries again.
                 SocketError.AddressNotAvailable when port.HostAddress is not null => new UnpublishedPort(port.Protocol, port.Port, ""),
                 SocketError.AddressAlreadyInUse when port is { Protocol: IpvsProtocol.Tcp, Port: 80 or 443 } => Fail(
-                    port.Protocol, port.Port, "another program uses it, for example swarmd --gateway. Stop that program, or publish another port", e, failures),
-                SocketError.AddressAlreadyInUse =>
-                    Fail(port.Protocol, port.Port, "another program uses it. Stop that program, or publish another port", e, failures),
+                    port.Protocol,
+                    port.Port,
+                    "another program uses it, for example swarmd --gateway. Stop that program, or publish another port",
+                    e,
+                    failures
+                ),
+                SocketError.AddressAlreadyInUse => Fail(
+                    port.Protocol,
+                    port.Port,
+                    "another program uses it. Stop that program, or publish another port",
+                    e,
+                    failures
+                ),
                 _ => Fail(port.Protocol, port.Port, e.Message, e, failures),
             };
         }
     }
 
-    private static UnpublishedPort Fail(IpvsProtocol protocol, ushort port, string reason, Exception? cause, ICollection<Exception> failures)
+    private static UnpublishedPort Fail(
+        IpvsProtocol protocol,
+        ushort port,
+        string reason,
+        Exception? cause,
+        ICollection<Exception> failures
+    )
     {
-        failures.Add(new IOException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
+        failures.Add(
+            new IOException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause)
+        );
         return new UnpublishedPort(protocol, port, reason);
     }
 

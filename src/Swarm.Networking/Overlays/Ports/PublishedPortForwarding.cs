@@ -22,7 +22,9 @@ internal static class PublishedPortForwarding
     /// <param name="uplink">The address of the link to the host, in the namespace of the network.</param>
     public static IEnumerable<PacketRule> RedirectToNetwork(OverlayNetwork network, IPAddress uplink)
     {
-        foreach (PublishedPort port in network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily))
+        foreach (
+            PublishedPort port in network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == uplink.AddressFamily)
+        )
         {
             var rule = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect([new PacketTarget(uplink, 0, 1)]))
             {
@@ -32,7 +34,10 @@ internal static class PublishedPortForwarding
                 IsDestinationLocal = true,
             };
             yield return rule;
-            yield return rule with { Hook = PacketHook.TranslateLocal };
+            yield return rule with
+            {
+                Hook = PacketHook.TranslateLocal,
+            };
         }
     }
 
@@ -40,16 +45,22 @@ internal static class PublishedPortForwarding
     public static IEnumerable<PacketRule> MarkForIpvs(OverlayNetwork network) => network.Ports.Select(port => Mark(network, port));
 
     /// <summary>The second step with IPVS: gets the services and their destinations.</summary>
-    public static IEnumerable<KernelEntry> BalanceWithIpvs(OverlayNetwork network, AddressFamily family, HostPlan host) => network.Ports.SelectMany(port =>
-    {
-        OverlayService service = ServiceOf(network, port);
+    public static IEnumerable<KernelEntry> BalanceWithIpvs(OverlayNetwork network, AddressFamily family, HostPlan host) =>
+        network.Ports.SelectMany(port =>
+        {
+            OverlayService service = ServiceOf(network, port);
 
-        // With persistence, IPVS uses the port of the destination only for services by address (ip_vs_sched_persist in ip_vs_core.c).
-        IpvsServiceKey key = service.Persistence > TimeSpan.Zero
-            ? IpvsServiceKey.ByAddress(port.Protocol, host.GetUplinkAddresses(network, family == AddressFamily.InterNetworkV6).There, port.Port)
-            : IpvsServiceKey.ByMark(MarkOf(port), family);
-        return OverlayPlan.IpvsEntries(service, key, port.TargetPort, isDirect: false);
-    });
+            // With persistence, IPVS uses the port of the destination only for services by address (ip_vs_sched_persist in ip_vs_core.c).
+            IpvsServiceKey key =
+                service.Persistence > TimeSpan.Zero
+                    ? IpvsServiceKey.ByAddress(
+                        port.Protocol,
+                        host.GetUplinkAddresses(network, family == AddressFamily.InterNetworkV6).There,
+                        port.Port
+                    )
+                    : IpvsServiceKey.ByMark(MarkOf(port), family);
+            return OverlayPlan.IpvsEntries(service, key, port.TargetPort, isDirect: false);
+        });
 
     /// <summary>The second step without IPVS: gets the rules that select a task.</summary>
     public static IEnumerable<PacketRule> BalanceWithRules(OverlayNetwork network, AddressFamily family)
@@ -64,26 +75,43 @@ internal static class PublishedPortForwarding
                     yield return mark;
                 }
 
-                yield return mark with { Hook = PacketHook.TranslateArriving, Action = redirect };
+                yield return mark with
+                {
+                    Hook = PacketHook.TranslateArriving,
+                    Action = redirect,
+                };
             }
         }
     }
 
     public static uint MarkOf(PublishedPort port)
     {
-        uint protocol = port.Protocol switch { IpvsProtocol.Tcp => 1, IpvsProtocol.Udp => 2, _ => 3 };
+        uint protocol = port.Protocol switch
+        {
+            IpvsProtocol.Tcp => 1,
+            IpvsProtocol.Udp => 2,
+            _ => 3,
+        };
         return (port.IsLocal ? LocalMark : MeshMark) | protocol << 16 | port.Port;
     }
 
     private static PacketRule Mark(OverlayNetwork network, PublishedPort port) =>
-        new(PacketHook.MarkArriving, new PacketAction.SetMark(MarkOf(port))) { In = OverlayPlan.UplinkOf(network), Protocol = port.Protocol, Port = port.Port };
+        new(PacketHook.MarkArriving, new PacketAction.SetMark(MarkOf(port)))
+        {
+            In = OverlayPlan.UplinkOf(network),
+            Protocol = port.Protocol,
+            Port = port.Port,
+        };
 
     // If only tasks on this host can get connections, the other tasks are removed from the service.
     private static OverlayService ServiceOf(OverlayNetwork network, PublishedPort port)
     {
         OverlayService service = network.Services.First(s => s.Name == port.Service);
         return port.IsLocal
-            ? service with { Backends = [.. service.Backends.Where(b => network.Endpoints.Any(e => b.Addresses.Any(e.Addresses.Contains)))] }
+            ? service with
+            {
+                Backends = [.. service.Backends.Where(b => network.Endpoints.Any(e => b.Addresses.Any(e.Addresses.Contains)))],
+            }
             : service;
     }
 }

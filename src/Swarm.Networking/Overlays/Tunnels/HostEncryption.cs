@@ -58,10 +58,17 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
         }
 
         IPAddress[] peers = [.. networks.SelectMany(static n => n.Peers).Select(static p => p.Host).Distinct()];
-        var encryption = new VxlanEncryption(desired.Address, peers, desired.Keys) { Port = desired.TunnelPort, RequestId = IdOf(desired.Owner) };
+        var encryption = new VxlanEncryption(desired.Address, peers, desired.Keys)
+        {
+            Port = desired.TunnelPort,
+            RequestId = IdOf(desired.Owner),
+        };
         using IpsecClient? ipsec = networks.Length > 0 ? host.Run(static () => new IpsecClient()) : Open();
         _isCleared = networks.Length == 0;
-        int steps = ipsec is null ? 0 : _isCleared ? encryption.Clear(ipsec) : encryption.Apply(ipsec);
+        int steps =
+            ipsec is null ? 0
+            : _isCleared ? encryption.Clear(ipsec)
+            : encryption.Apply(ipsec);
         if (steps > 0)
         {
             changes.Add($"host: {steps} changes of IPsec associations and policies");

@@ -50,7 +50,10 @@ internal sealed class TunnelFilter(HostNetworks desired)
         string family = IsIPv6 ? "ip6" : "ip";
         string port = string.Create(CultureInfo.InvariantCulture, $"udp dport {desired.TunnelPort}");
         string ours = $"{port} @th,96,24 {{ {string.Join(", ", desired.Networks.Select(static n => n.Id).Order())} }}";
-        string[] peers = [.. desired.Networks.SelectMany(n => PeersOf(n).Select(p => string.Create(CultureInfo.InvariantCulture, $"{p} . {n.Id}")))];
+        string[] peers =
+        [
+            .. desired.Networks.SelectMany(n => PeersOf(n).Select(p => string.Create(CultureInfo.InvariantCulture, $"{p} . {n.Id}"))),
+        ];
         string set = $"{Table.QualifiedName} peers";
 
         // IPv6 packets can arrive in fragments, and the number of the network could be in the second fragment. Any condition about the connection
@@ -64,17 +67,26 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 {
                     Hook = new NftHook("filter", "prerouting", -150),
                 },
-                new NftChain("input",
-                [
-                    $"{ours} {joined}{family} saddr . @th,96,24 != @peers drop",
-                    .. _encryption.CreateFirewallTable(Table.Name, Encrypted).Chains[0].Rules,
-                ]) { Hook = new NftHook("filter", "input", 0) },
-                new NftChain("forward",
-                [
-                    $"iifname \"{desired.Owner}-*\" {port} drop",
-                    .. ContainerLinks.Select(l => $"iifname \"{l}*\" oifname != \"{l}*\" {port} drop"),
-                ]) { Hook = new NftHook("filter", "forward", 0) },
-
+                new NftChain(
+                    "input",
+                    [
+                        $"{ours} {joined}{family} saddr . @th,96,24 != @peers drop",
+                        .. _encryption.CreateFirewallTable(Table.Name, Encrypted).Chains[0].Rules,
+                    ]
+                )
+                {
+                    Hook = new NftHook("filter", "input", 0),
+                },
+                new NftChain(
+                    "forward",
+                    [
+                        $"iifname \"{desired.Owner}-*\" {port} drop",
+                        .. ContainerLinks.Select(l => $"iifname \"{l}*\" oifname != \"{l}*\" {port} drop"),
+                    ]
+                )
+                {
+                    Hook = new NftHook("filter", "forward", 0),
+                },
                 // Only packets of programs have a socket in this namespace.
                 new NftChain("output", [$"{ours} meta skuid 0-4294967294 drop"]) { Hook = new NftHook("filter", "output", 0) },
             ],
@@ -82,7 +94,8 @@ internal sealed class TunnelFilter(HostNetworks desired)
 
         // The set and the chains stay the same objects. Otherwise, a packet that is in the old rules while they are replaced would find an empty set.
         return $"table {Table.QualifiedName}\nadd set {set} {{ typeof {family} saddr . @th,96,24; }}\nflush set {set}\n"
-            + (peers.Length > 0 ? $"add element {set} {{ {string.Join(", ", peers)} }}\n" : "") + table.ToScript(keepChains: true);
+            + (peers.Length > 0 ? $"add element {set} {{ {string.Join(", ", peers)} }}\n" : "")
+            + table.ToScript(keepChains: true);
     }
 
     public IReadOnlyList<IptablesChain> ToChains()
@@ -92,44 +105,56 @@ internal sealed class TunnelFilter(HostNetworks desired)
         string header = VxlanEncryption.GetNetworkPosition(IsIPv6);
         (string Match, string Chain)[] networks =
         [
-            .. desired.Networks.Select(n => (
-                string.Create(CultureInfo.InvariantCulture, $"{port} -m u32 --u32 {header}>>8={n.Id}"), Add(chains, n, PeersOf(n), ""))),
+            .. desired.Networks.Select(n =>
+                (string.Create(CultureInfo.InvariantCulture, $"{port} -m u32 --u32 {header}>>8={n.Id}"), Add(chains, n, PeersOf(n), ""))
+            ),
         ];
 
         // Other programs add rules before these, but usually not to this table.
-        IptablesChain Create(string name, string from, IEnumerable<string> rules) => new("mangle", Prefix + name, [.. rules]) { JumpFrom = from };
+        IptablesChain Create(string name, string from, IEnumerable<string> rules) =>
+            new("mangle", Prefix + name, [.. rules]) { JumpFrom = from };
         return
         [
             .. chains,
             Create("ARRIVING", "PREROUTING", ContainerLinks.Select(l => $"-i {l}+ {port} -m rpfilter --invert -j DROP")),
-            Create("IN", "INPUT",
-            [
-                .. networks.Select(static n => $"{n.Match} -j {n.Chain}"),
-                .. _encryption.CreateFirewallChain(Prefix, Encrypted).Rules,
-            ]),
-            Create("FORWARD", "FORWARD",
-            [
-                $"-i {desired.Owner}-+ {port} -j DROP",
-                .. ContainerLinks.Select(l => $"-i {l}+ ! -o {l}+ {port} -j DROP"),
-            ]),
+            Create(
+                "IN",
+                "INPUT",
+                [.. networks.Select(static n => $"{n.Match} -j {n.Chain}"), .. _encryption.CreateFirewallChain(Prefix, Encrypted).Rules]
+            ),
+            Create(
+                "FORWARD",
+                "FORWARD",
+                [$"-i {desired.Owner}-+ {port} -j DROP", .. ContainerLinks.Select(l => $"-i {l}+ ! -o {l}+ {port} -j DROP")]
+            ),
             Create("OUT", "OUTPUT", networks.Select(static n => $"{n.Match} -m owner --socket-exists -j DROP")),
         ];
     }
 
     private static IPAddress[] PeersOf(OverlayNetwork network) =>
-        [.. network.Peers.Select(static p => p.Host).Distinct().OrderBy(static a => Convert.ToHexString(a.GetAddressBytes()), StringComparer.Ordinal)];
+        [
+            .. network
+                .Peers.Select(static p => p.Host)
+                .Distinct()
+                .OrderBy(static a => Convert.ToHexString(a.GetAddressBytes()), StringComparer.Ordinal),
+        ];
 
     // Adds the chain that drops packets of all other hosts. With many hosts, it has a chain for each range of addresses.
     private string Add(List<IptablesChain> chains, OverlayNetwork network, IPAddress[] peers, string suffix)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{network.Id:X}{suffix}");
-        string[] rules = peers.Length <= MaxRules
-            ? [.. peers.Select(static p => $"-s {p} -j RETURN")]
-            :
-            [
-                .. peers.Chunk((peers.Length + MaxRules - 1) / MaxRules).Select((part, i) =>
-                    $"-m iprange --src-range {part[0]}-{part[^1]} -g {Add(chains, network, part, $"{suffix}{(suffix.Length > 0 ? "" : "-")}{i:X}")}"),
-            ];
+        string[] rules =
+            peers.Length <= MaxRules
+                ? [.. peers.Select(static p => $"-s {p} -j RETURN")]
+                :
+                [
+                    .. peers
+                        .Chunk((peers.Length + MaxRules - 1) / MaxRules)
+                        .Select(
+                            (part, i) =>
+                                $"-m iprange --src-range {part[0]}-{part[^1]} -g {Add(chains, network, part, $"{suffix}{(suffix.Length > 0 ? "" : "-")}{i:X}")}"
+                        ),
+                ];
         chains.Add(new IptablesChain("mangle", name, [.. rules, "-j DROP"]));
         return name;
     }

@@ -28,7 +28,8 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
     public bool Apply(HostNetworks desired, bool isRead)
     {
         var filter = new TunnelFilter(desired);
-        string text = desired.Networks.Count == 0 ? ""
+        string text =
+            desired.Networks.Count == 0 ? ""
             : _hasNftables ? filter.ToScript()
             : string.Join('\n', filter.ToChains().SelectMany(static c => c.Rules));
         if (text == _desired && (!isRead || IsUnchanged(filter)))
@@ -79,7 +80,10 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         catch (FirewallException e)
         {
             // The network doctor searches for "encrypted networks need".
-            throw new FirewallException($"The rules that drop packets of strangers cannot be set, and encrypted networks need them: {e.Message}", e);
+            throw new FirewallException(
+                $"The rules that drop packets of strangers cannot be set, and encrypted networks need them: {e.Message}",
+                e
+            );
         }
     }
 
@@ -119,13 +123,18 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         return generation.Read();
     }
 
-    private string Read(TunnelFilter filter) => _hasNftables ? _nft.Read(filter.Table) ?? "" : iptables is null ? "" : Iptables(filter).GetState();
+    private string Read(TunnelFilter filter) =>
+        _hasNftables ? _nft.Read(filter.Table) ?? ""
+        : iptables is null ? ""
+        : Iptables(filter).GetState();
 
-    private IptablesClient Iptables(TunnelFilter filter) => new(
-        host,
-        filter.Prefix,
-        iptables ?? throw new FirewallException("install nftables or iptables, on Debian with \"apt-get install nftables\""),
-        filter.IsIPv6);
+    private IptablesClient Iptables(TunnelFilter filter) =>
+        new(
+            host,
+            filter.Prefix,
+            iptables ?? throw new FirewallException("install nftables or iptables, on Debian with \"apt-get install nftables\""),
+            filter.IsIPv6
+        );
 
     // An earlier run of the program can have used the other tool.
     private void RemoveObsolete(TunnelFilter filter)

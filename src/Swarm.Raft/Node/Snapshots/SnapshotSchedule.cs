@@ -68,7 +68,8 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
     private void TakeIfDue()
     {
         ulong applied = node.AppliedIndex;
-        bool isDue = _isRequired || (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries) || _bytesSinceLast >= node.Options.SnapshotBytes;
+        bool isDue =
+            _isRequired || (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries) || _bytesSinceLast >= node.Options.SnapshotBytes;
         if (isDue && !_isInProgress && applied != 0)
         {
             Take(new SnapshotMetadata(applied, node.Applying.AppliedTerm, node.Members));

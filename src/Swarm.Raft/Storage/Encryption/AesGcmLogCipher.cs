@@ -36,9 +36,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     /// <summary>Creates a cipher without keys. Call <see cref="Add"/> for each key, and <see cref="Use"/> for the current key.</summary>
     /// <param name="random">Generates the salts. Null: the generator of the operating system.</param>
     public AesGcmLogCipher(IRandomBytes? random = null)
-        : this(random, LogDataKey.MaxTexts)
-    {
-    }
+        : this(random, LogDataKey.MaxTexts) { }
 
     /// <summary>Creates a cipher with a current key.</summary>
     /// <param name="keyId">The id of the key; not 0.</param>
@@ -52,7 +50,8 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         Use(keyId);
     }
 
-    internal AesGcmLogCipher(IRandomBytes? random, ulong maxTexts) => (_random, _maxTexts) = (random ?? SystemRandomBytes.Instance, maxTexts);
+    internal AesGcmLogCipher(IRandomBytes? random, ulong maxTexts) =>
+        (_random, _maxTexts) = (random ?? SystemRandomBytes.Instance, maxTexts);
 
     /// <summary>Gets the size of the salt, the counter and the tag together: 40 bytes.</summary>
     public int Overhead => SaltBytes + NumberBytes + TagBytes;
@@ -95,8 +94,8 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     {
         lock (_lock)
         {
-            _encrypting = _keys.GetValueOrDefault(keyId) ?? throw new ArgumentException(
-                $"The cipher has no key {keyId}. Add the key first.", nameof(keyId));
+            _encrypting = _keys.GetValueOrDefault(keyId)
+                ?? throw new ArgumentException($"The cipher has no key {keyId}. Add the key first.", nameof(keyId));
         }
     }
 

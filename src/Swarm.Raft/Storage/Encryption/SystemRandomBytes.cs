@@ -10,9 +10,7 @@ internal sealed class SystemRandomBytes : IRandomBytes
     /// <summary>The only instance.</summary>
     public static readonly SystemRandomBytes Instance = new();
 
-    private SystemRandomBytes()
-    {
-    }
+    private SystemRandomBytes() { }
 
     public void Fill(Span<byte> bytes) => RandomNumberGenerator.Fill(bytes);
 }

@@ -13,9 +13,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
     /// <summary>The only instance.</summary>
     public static readonly SystemBlockFileSystem Instance = new();
 
-    private SystemBlockFileSystem()
-    {
-    }
+    private SystemBlockFileSystem() { }
 
     /// <inheritdoc/>
     public void CreateDirectory(string path)
@@ -129,8 +127,13 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         catch (LogIOException e)
         {
             throw new LogIOException(
-                DiskOperation.Lock, path, 0, $"{e.Reason}. The directory is already in use, by this process or by another one. Stop " +
-                    "the other user first", e.ErrorNumber, e);
+                DiskOperation.Lock,
+                path,
+                0,
+                $"{e.Reason}. The directory is already in use, by this process or by another one. Stop " + "the other user first",
+                e.ErrorNumber,
+                e
+            );
         }
     }
 
@@ -141,7 +144,13 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         try
         {
             // Only the handle of this stream is used. But only FileStream can set the permissions of a new file.
-            var options = new FileStreamOptions { Mode = mode, Access = access, Share = share, BufferSize = 0 };
+            var options = new FileStreamOptions
+            {
+                Mode = mode,
+                Access = access,
+                Share = share,
+                BufferSize = 0,
+            };
             if (mode != FileMode.Open && !OperatingSystem.IsWindows())
             {
                 options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;

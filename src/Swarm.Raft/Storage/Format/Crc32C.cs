@@ -45,7 +45,8 @@ internal static class Crc32C
 
     private static uint Three(uint crc, ReadOnlySpan<ulong> first, ReadOnlySpan<ulong> second, ReadOnlySpan<ulong> third)
     {
-        uint two = 0, three = 0;
+        uint two = 0,
+            three = 0;
         for (int i = 0; i < first.Length && i < second.Length && i < third.Length; i++)
         {
             crc = BitOperations.Crc32C(crc, first[i]);

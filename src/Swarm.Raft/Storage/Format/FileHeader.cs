@@ -52,9 +52,16 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(from[8..]);
         return version == Version
-            ? new FileHeader(magic, BinaryPrimitives.ReadUInt64LittleEndian(from[16..]), BinaryPrimitives.ReadUInt32LittleEndian(from[24..]))
+            ? new FileHeader(
+                magic,
+                BinaryPrimitives.ReadUInt64LittleEndian(from[16..]),
+                BinaryPrimitives.ReadUInt32LittleEndian(from[24..])
+            )
             : throw new LogCorruptedException(
-                file, 8, $"its format version is {version}, but this program supports only version {Version}",
-                "Start the newer version of the program that wrote this file.");
+                file,
+                8,
+                $"its format version is {version}, but this program supports only version {Version}",
+                "Start the newer version of the program that wrote this file."
+            );
     }
 }

@@ -30,15 +30,20 @@ internal static class FileNames
     internal static bool IsSegment(string name, out ulong number)
     {
         number = 0;
-        return name.Length == Digits + SegmentSuffix.Length && name.EndsWith(SegmentSuffix, StringComparison.Ordinal) && IsNumber(name, out number)
+        return name.Length == Digits + SegmentSuffix.Length
+            && name.EndsWith(SegmentSuffix, StringComparison.Ordinal)
+            && IsNumber(name, out number)
             && number > 0;
     }
 
     internal static bool IsSnapshot(string name, out ulong index, out ulong term)
     {
         (index, term) = (0, 0);
-        return name.Length == Digits + 1 + Digits + SnapshotSuffix.Length && name[Digits] == '-'
-            && name.EndsWith(SnapshotSuffix, StringComparison.Ordinal) && IsNumber(name, out index) && IsNumber(name[(Digits + 1)..], out term);
+        return name.Length == Digits + 1 + Digits + SnapshotSuffix.Length
+            && name[Digits] == '-'
+            && name.EndsWith(SnapshotSuffix, StringComparison.Ordinal)
+            && IsNumber(name, out index)
+            && IsNumber(name[(Digits + 1)..], out term);
     }
 
     private static bool IsNumber(string name, out ulong number) =>

@@ -49,7 +49,14 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
     /// <summary>Decrypts the content of a record in place.</summary>
     /// <returns>The content.</returns>
     internal static ArraySegment<byte> Decrypt(
-        ILogCipher cipher, byte[] payload, int length, in RecordHeader header, string file, ulong number, long offset)
+        ILogCipher cipher,
+        byte[] payload,
+        int length,
+        in RecordHeader header,
+        string file,
+        ulong number,
+        long offset
+    )
     {
         if (!cipher.HasKey(header.KeyId))
         {
@@ -70,8 +77,12 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
         catch (CryptographicException e)
         {
             throw new LogCorruptedException(
-                file, offset, $"a record cannot be decrypted with key {header.KeyId}: the record was modified, or another key has the same number",
-                null, e);
+                file,
+                offset,
+                $"a record cannot be decrypted with key {header.KeyId}: the record was modified, or another key has the same number",
+                null,
+                e
+            );
         }
 
         return new ArraySegment<byte>(payload, 0, length - cipher.Overhead);

@@ -47,8 +47,12 @@ internal readonly record struct RecordHeader(int Length, uint Previous, uint Key
         int length = BinaryPrimitives.ReadInt32LittleEndian(from[4..]);
         uint kind = BinaryPrimitives.ReadUInt32LittleEndian(from[20..]);
         header = new RecordHeader(
-            length, BinaryPrimitives.ReadUInt32LittleEndian(from[8..]), BinaryPrimitives.ReadUInt32LittleEndian(from[12..]),
-            (long)BinaryPrimitives.ReadUInt32LittleEndian(from[16..]) * Alignment, (RecordKind)kind);
+            length,
+            BinaryPrimitives.ReadUInt32LittleEndian(from[8..]),
+            BinaryPrimitives.ReadUInt32LittleEndian(from[12..]),
+            (long)BinaryPrimitives.ReadUInt32LittleEndian(from[16..]) * Alignment,
+            (RecordKind)kind
+        );
         return length is >= 0 and <= MaxLength && kind is (>= 1 and <= 4) or (>= 16 and <= 18);
     }
 

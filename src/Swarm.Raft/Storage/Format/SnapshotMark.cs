@@ -25,6 +25,8 @@ internal readonly record struct SnapshotMark(ulong Index, ulong Term, ulong Keep
     internal static SnapshotMark Read(ref BodyReader from)
     {
         var mark = new SnapshotMark(from.UInt64(), from.UInt64(), from.UInt64(), from.UInt64() != 0);
-        return mark.KeepFrom >= 1 && mark.KeepFrom <= mark.Index + 1 ? mark : throw from.Wrong($"a snapshot mark contradicts itself: {mark}");
+        return mark.KeepFrom >= 1 && mark.KeepFrom <= mark.Index + 1
+            ? mark
+            : throw from.Wrong($"a snapshot mark contradicts itself: {mark}");
     }
 }

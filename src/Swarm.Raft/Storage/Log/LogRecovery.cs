@@ -15,9 +15,7 @@ internal sealed class LogRecovery
 {
     private const int WindowBytes = 1024 * 1024;
 
-    private LogRecovery()
-    {
-    }
+    private LogRecovery() { }
 
     internal LogReplay Replay { get; } = new();
 
@@ -99,12 +97,20 @@ internal sealed class LogRecovery
         if (!first && reader.Header.Previous != Chain)
         {
             string before = Segments[^1].Path;
-            throw new LogCorruptedException(before, End, $"its records end here, but {Path.GetFileName(path)} continues after a later record");
+            throw new LogCorruptedException(
+                before,
+                End,
+                $"its records end here, but {Path.GetFileName(path)} continues after a later record"
+            );
         }
 
         if (!reader.TryNext(out RecordHeader header, out ArraySegment<byte> body) || header.Kind != RecordKind.Preamble)
         {
-            throw new LogCorruptedException(path, FileHeader.Size, "its first record, which was durable before the file got its name, is damaged");
+            throw new LogCorruptedException(
+                path,
+                FileHeader.Size,
+                "its first record, which was durable before the file got its name, is damaged"
+            );
         }
 
         Preamble preamble = Preamble.Read(body, path, FileHeader.Size);
@@ -120,7 +126,10 @@ internal sealed class LogRecovery
             if (reader.FindLaterDurableRecord(End) is { } witness)
             {
                 throw new LogCorruptedException(
-                    path, End, $"the record at this offset is damaged, but it was already durable when the record at offset {witness} was written");
+                    path,
+                    End,
+                    $"the record at this offset is damaged, but it was already durable when the record at offset {witness} was written"
+                );
             }
 
             GarbageStart = reader.SkipZeros(End);
@@ -160,14 +169,19 @@ internal sealed class LogRecovery
         if (Replay.BaseIndex + 1 > needed)
         {
             throw new LogCorruptedException(
-                Path.Combine(directory, FileNames.Segment(first - 1)), 0,
-                $"this segment is missing: the log must start at entry {needed}, but the other segments start after entry {Replay.BaseIndex}");
+                Path.Combine(directory, FileNames.Segment(first - 1)),
+                0,
+                $"this segment is missing: the log must start at entry {needed}, but the other segments start after entry {Replay.BaseIndex}"
+            );
         }
 
         if (Replay.HardState.Commit > Replay.LastIndex)
         {
             throw new LogCorruptedException(
-                Segments[^1].Path, End, $"entry {Replay.HardState.Commit} is marked as committed, but the log ends at {Replay.LastIndex}");
+                Segments[^1].Path,
+                End,
+                $"entry {Replay.HardState.Commit} is marked as committed, but the log ends at {Replay.LastIndex}"
+            );
         }
     }
 }

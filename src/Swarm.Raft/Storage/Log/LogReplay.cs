@@ -36,14 +36,20 @@ internal sealed class LogReplay
             (_identity, HardState, Mark) = (preamble.Identity, preamble.HardState, preamble.Mark);
             (BaseIndex, BaseTerm) = (preamble.LastIndex, preamble.LastTerm);
         }
-        else if (preamble.Identity != _identity || preamble.LastIndex != LastIndex || preamble.LastTerm != LastTerm
-            || preamble.HardState != HardState)
+        else if (
+            preamble.Identity != _identity
+            || preamble.LastIndex != LastIndex
+            || preamble.LastTerm != LastTerm
+            || preamble.HardState != HardState
+        )
         {
             throw new LogCorruptedException(
-                file, FileHeader.Size,
-                $"this segment continues the log of {preamble.Identity} after entry {preamble.LastTerm}/{preamble.LastIndex}, but the " +
-                "previous segment " +
-                $"belongs to {_identity} and ends at {LastTerm}/{LastIndex}");
+                file,
+                FileHeader.Size,
+                $"this segment continues the log of {preamble.Identity} after entry {preamble.LastTerm}/{preamble.LastIndex}, but the "
+                    + "previous segment "
+                    + $"belongs to {_identity} and ends at {LastTerm}/{LastIndex}"
+            );
         }
     }
 
@@ -59,7 +65,11 @@ internal sealed class LogReplay
         HardState = hard ?? HardState;
         if (HardState.Commit > LastIndex)
         {
-            throw new LogCorruptedException(file, offset, $"entry {HardState.Commit} is marked as committed, but the log ends at {LastIndex}");
+            throw new LogCorruptedException(
+                file,
+                offset,
+                $"entry {HardState.Commit} is marked as committed, but the log ends at {LastIndex}"
+            );
         }
     }
 
@@ -80,7 +90,9 @@ internal sealed class LogReplay
 
     /// <summary>Gets the term of an entry; 0 if it is unknown.</summary>
     internal ulong TermOf(ulong index) =>
-        index == BaseIndex ? BaseTerm : index > BaseIndex && index <= LastIndex ? _entries[(int)(index - BaseIndex - 1)].Term : 0;
+        index == BaseIndex ? BaseTerm
+        : index > BaseIndex && index <= LastIndex ? _entries[(int)(index - BaseIndex - 1)].Term
+        : 0;
 
     private void Put(string file, long offset)
     {

@@ -84,7 +84,12 @@ internal sealed class RecordReader : IDisposable
         {
             at = SkipZeros(at);
             ReadOnlySpan<byte> start = _window.Get(at, RecordHeader.Size);
-            if (RecordHeader.TryRead(start, out RecordHeader header) && header.Durable > place && header.Durable <= at && IsIntact(at, out _))
+            if (
+                RecordHeader.TryRead(start, out RecordHeader header)
+                && header.Durable > place
+                && header.Durable <= at
+                && IsIntact(at, out _)
+            )
             {
                 return at;
             }
@@ -127,8 +132,12 @@ internal sealed class RecordReader : IDisposable
         {
             // The first record is damaged, but its header may be complete. Encrypted records do not show their number of entries.
             ReadOnlySpan<byte> start = _window.Get(at, RecordHeader.Size + BatchCodec.CountEnd);
-            int count = start.Length == RecordHeader.Size + BatchCodec.CountEnd && RecordHeader.TryRead(start, out RecordHeader header)
-                && header is { Kind: RecordKind.Batch, KeyId: 0 } ? BatchCodec.ReadCount(start[RecordHeader.Size..], header.Length) : 0;
+            int count =
+                start.Length == RecordHeader.Size + BatchCodec.CountEnd
+                && RecordHeader.TryRead(start, out RecordHeader header)
+                && header is { Kind: RecordKind.Batch, KeyId: 0 }
+                    ? BatchCodec.ReadCount(start[RecordHeader.Size..], header.Length)
+                    : 0;
             bool isIntact = IsIntact(at, out header);
             entries += isIntact || at == from ? count : 0;
             end = Math.Min(Length, at + (isIntact ? RecordHeader.Total(header.Length) : RecordHeader.Alignment));
@@ -141,7 +150,10 @@ internal sealed class RecordReader : IDisposable
 
     private bool IsIntact(long offset, out RecordHeader header)
     {
-        if (!RecordHeader.TryRead(_window.Get(offset, RecordHeader.Size), out header) || header.Length > Length - offset - RecordHeader.Size)
+        if (
+            !RecordHeader.TryRead(_window.Get(offset, RecordHeader.Size), out header)
+            || header.Length > Length - offset - RecordHeader.Size
+        )
         {
             return false;
         }

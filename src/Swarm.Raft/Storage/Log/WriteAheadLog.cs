@@ -79,12 +79,14 @@ internal sealed class WriteAheadLog : IDisposable
                 count++;
             }
 
-            HardState? hard = count == entries.Length ? hardState : isFirst ? Uncommitted(hardState) : null;
+            HardState? hard =
+                count == entries.Length ? hardState
+                : isFirst ? Uncommitted(hardState)
+                : null;
             WriteBatch(entries[..count], hard, (int)body);
             entries = entries[count..];
             isFirst = false;
-        }
-        while (!entries.IsEmpty);
+        } while (!entries.IsEmpty);
     }
 
     /// <summary>Notes that a snapshot from the leader replaces the log. Write its entries and its hard state next.</summary>
@@ -109,8 +111,9 @@ internal sealed class WriteAheadLog : IDisposable
             if (last > lastIndex || last < snapshotIndex || last == ulong.MaxValue)
             {
                 throw new ArgumentException(
-                    $"entry {entries[0].Index} cannot be appended: the log ends at {lastIndex}, and its snapshot at " +
-                    $"{snapshotIndex}.", nameof(entries));
+                    $"entry {entries[0].Index} cannot be appended: the log ends at {lastIndex}, and its snapshot at " + $"{snapshotIndex}.",
+                    nameof(entries)
+                );
             }
 
             foreach (ref readonly LogEntry entry in entries)
@@ -207,7 +210,12 @@ internal sealed class WriteAheadLog : IDisposable
     }
 
     private HardState? Uncommitted(HardState? hardState) =>
-        hardState is { } hard && (hard.Term != HardState.Term || hard.Vote != HardState.Vote) ? hard with { Commit = HardState.Commit } : null;
+        hardState is { } hard && (hard.Term != HardState.Term || hard.Vote != HardState.Vote)
+            ? hard with
+            {
+                Commit = HardState.Commit,
+            }
+            : null;
 
     private Span<byte> Begin(int body)
     {

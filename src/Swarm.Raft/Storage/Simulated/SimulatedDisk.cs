@@ -75,8 +75,15 @@ public sealed class SimulatedDisk : IBlockFileSystem
         lock (_lock)
         {
             // Lose everything, or keep everything, in half of the cases. In the other half, each part has its own random result.
-            int luck = _random.Next(4) switch { 0 => 0, 1 => 100, _ => 1 + _random.Next(99) };
-            foreach (SimulatedContents file in _visible.Values.Concat(_durable.Values).Concat(_pending.Select(p => p.File)).Distinct().ToArray())
+            int luck = _random.Next(4) switch
+            {
+                0 => 0,
+                1 => 100,
+                _ => 1 + _random.Next(99),
+            };
+            foreach (
+                SimulatedContents file in _visible.Values.Concat(_durable.Values).Concat(_pending.Select(p => p.File)).Distinct().ToArray()
+            )
             {
                 file.LosePower(_random, luck);
             }
@@ -365,14 +372,15 @@ public sealed class SimulatedDisk : IBlockFileSystem
     private static LogIOException Error(DiskOperation operation, string path, long offset, int error) =>
         new(operation, path, offset, Describe(error), error);
 
-    private static string Describe(int error) => error switch
-    {
-        NoSuchFile => "No such file or directory",
-        Busy => "Resource temporarily unavailable",
-        5 => "Input/output error",
-        NoSpace => "No space left on device",
-        _ => $"Error {error}",
-    };
+    private static string Describe(int error) =>
+        error switch
+        {
+            NoSuchFile => "No such file or directory",
+            Busy => "Resource temporarily unavailable",
+            5 => "Input/output error",
+            NoSpace => "No space left on device",
+            _ => $"Error {error}",
+        };
 
     // A new, changed or deleted file name that is not durable yet. A power failure can keep any of these changes. They are applied in
     // order.
@@ -414,9 +422,7 @@ internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContents conten
 
     public void SetLength(long length) => disk.SetLength(this, length);
 
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }
 
 /// <summary>A lock on a <see cref="SimulatedDisk"/>.</summary>

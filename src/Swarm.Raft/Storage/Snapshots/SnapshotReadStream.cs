@@ -107,20 +107,19 @@ public sealed class SnapshotReadStream : Stream
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>Does nothing.</summary>
-    public override void Flush()
-    {
-    }
+    public override void Flush() { }
 
     /// <summary>Not supported.</summary>
     /// <param name="offset">Not used.</param>
     /// <param name="origin">Not used.</param>
     /// <returns>Nothing.</returns>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException(
-        "A snapshot can only be read, from its beginning to its end.");
+    public override long Seek(long offset, SeekOrigin origin) =>
+        throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
-    public override void SetLength(long value) => throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+    public override void SetLength(long value) =>
+        throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
 
     /// <summary>Not supported.</summary>
     /// <param name="buffer">Not used.</param>
@@ -166,8 +165,12 @@ public sealed class SnapshotReadStream : Stream
         }
 
         var end = new BodyReader(body, _records.Path, _records.Position);
-        if (header.Kind != RecordKind.SnapshotEnd || end.UInt64() != (ulong)_bytes || end.UInt64() != (ulong)_chunks
-            || _records.Position != _records.Length)
+        if (
+            header.Kind != RecordKind.SnapshotEnd
+            || end.UInt64() != (ulong)_bytes
+            || end.UInt64() != (ulong)_chunks
+            || _records.Position != _records.Length
+        )
         {
             throw Corrupted($"its last record does not match its content of {_bytes} bytes in {_chunks} chunks");
         }

@@ -56,7 +56,8 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         {
             return (
                 _used.Concat(_ready).DistinctBy(f => f.Path).Sum(f => f.Bytes),
-                [.. _used.Concat(_ready).Select(f => f.KeyId), .. _writing.Select(w => w.KeyId)]);
+                [.. _used.Concat(_ready).Select(f => f.KeyId), .. _writing.Select(w => w.KeyId)]
+            );
         }
     }
 

@@ -26,7 +26,12 @@ public sealed class SnapshotWriteStream : Stream
     private bool _closed;
 
     internal SnapshotWriteStream(
-        IBlockFileSystem files, string temporary, ILogCipher cipher, SnapshotMetadata metadata, SnapshotStore store)
+        IBlockFileSystem files,
+        string temporary,
+        ILogCipher cipher,
+        SnapshotMetadata metadata,
+        SnapshotStore store
+    )
     {
         (_files, _temporary, _store, Metadata) = (files, temporary, store, metadata);
         int head = SnapshotHead.Size(metadata);
@@ -129,9 +134,7 @@ public sealed class SnapshotWriteStream : Stream
         WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
     /// <summary>Does nothing. Only <see cref="Complete"/> makes the snapshot durable.</summary>
-    public override void Flush()
-    {
-    }
+    public override void Flush() { }
 
     /// <summary>Does nothing.</summary>
     /// <param name="cancellationToken">Not used.</param>
@@ -187,7 +190,8 @@ public sealed class SnapshotWriteStream : Stream
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
-    public override void SetLength(long value) => throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
+    public override void SetLength(long value) =>
+        throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
 
     /// <summary>Closes the file. An incomplete snapshot is deleted.</summary>
     /// <param name="disposing">True for a call to Dispose, false for the finalizer.</param>

@@ -35,7 +35,8 @@ internal static class CertificatePathValidator
         IReadOnlyList<X509Certificate2> intermediates,
         IReadOnlyList<X509Certificate2> roots,
         CertificatePurpose purpose,
-        DateTimeOffset now)
+        DateTimeOffset now
+    )
     {
         try
         {
@@ -136,8 +137,11 @@ internal static class CertificatePathValidator
 
         private bool IsIssuer(X509Certificate2 issuer, X509Certificate2 child, List<X509Certificate2> path)
         {
-            if (!issuer.SubjectName.RawData.AsSpan().SequenceEqual(child.IssuerName.RawData) || _checksLeft-- <= 0
-                || !CertificateSignature.Verify(child, issuer))
+            if (
+                !issuer.SubjectName.RawData.AsSpan().SequenceEqual(child.IssuerName.RawData)
+                || _checksLeft-- <= 0
+                || !CertificateSignature.Verify(child, issuer)
+            )
             {
                 return false;
             }

@@ -48,18 +48,19 @@ internal static class CertificateSignature
         }
     }
 
-    private static bool VerifyData(X509Certificate2 issuer, string algorithm, ReadOnlySpan<byte> signed, byte[] signature) => algorithm switch
-    {
-        "1.2.840.10045.4.3.2" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA256),
-        "1.2.840.10045.4.3.3" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA384),
-        "1.2.840.10045.4.3.4" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA512),
-        "1.2.840.113549.1.1.11" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA256),
-        "1.2.840.113549.1.1.12" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA384),
-        "1.2.840.113549.1.1.13" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA512),
+    private static bool VerifyData(X509Certificate2 issuer, string algorithm, ReadOnlySpan<byte> signed, byte[] signature) =>
+        algorithm switch
+        {
+            "1.2.840.10045.4.3.2" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA256),
+            "1.2.840.10045.4.3.3" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA384),
+            "1.2.840.10045.4.3.4" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA512),
+            "1.2.840.113549.1.1.11" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA256),
+            "1.2.840.113549.1.1.12" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA384),
+            "1.2.840.113549.1.1.13" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA512),
 
-        // Clusters do not use other algorithms, such as SHA-1 and Ed25519. Unknown algorithms are not trusted.
-        _ => false,
-    };
+            // Clusters do not use other algorithms, such as SHA-1 and Ed25519. Unknown algorithms are not trusted.
+            _ => false,
+        };
 
     private static bool VerifyEcdsa(X509Certificate2 issuer, ReadOnlySpan<byte> signed, byte[] signature, HashAlgorithmName hash)
     {

@@ -15,20 +15,25 @@ internal sealed record CertificateSubject(string Organization, string Organizati
     private const string OrganizationalUnitType = "2.5.4.11";
 
     /// <summary>Gets the names under which the owner of the certificate can be a server. A client has none.</summary>
-    internal string[] ServerNames => OrganizationalUnit switch
-    {
-        SwarmRoleNames.Manager => [OrganizationalUnit, CommonName, SwarmRoleNames.CertificateAuthority],
-        SwarmRoleNames.Worker => [OrganizationalUnit, CommonName],
-        _ => [],
-    };
+    internal string[] ServerNames =>
+        OrganizationalUnit switch
+        {
+            SwarmRoleNames.Manager => [OrganizationalUnit, CommonName, SwarmRoleNames.CertificateAuthority],
+            SwarmRoleNames.Worker => [OrganizationalUnit, CommonName],
+            _ => [],
+        };
 
     /// <summary>Reads the subject of a certificate. A part that occurs twice is ignored, because its value is ambiguous.</summary>
     /// <param name="certificate">The certificate.</param>
     /// <returns>The subject.</returns>
     public static CertificateSubject Read(X509Certificate2 certificate)
     {
-        string organization = "", unit = "", name = "";
-        int organizations = 0, units = 0, names = 0;
+        string organization = "",
+            unit = "",
+            name = "";
+        int organizations = 0,
+            units = 0,
+            names = 0;
         foreach (X500RelativeDistinguishedName part in certificate.SubjectName.EnumerateRelativeDistinguishedNames())
         {
             if (part.HasMultipleElements)

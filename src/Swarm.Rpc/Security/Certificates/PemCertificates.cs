@@ -33,8 +33,12 @@ internal static class PemCertificates
 
         return found.Count is > 0 and <= MaxCertificates
             ? [.. found]
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument,
-                found.Count == 0 ? $"the {what} contains no PEM certificate" : $"the {what} contains more than {MaxCertificates} certificates");
+            : throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                found.Count == 0
+                    ? $"the {what} contains no PEM certificate"
+                    : $"the {what} contains more than {MaxCertificates} certificates"
+            );
     }
 
     /// <summary>
@@ -44,7 +48,8 @@ internal static class PemCertificates
     public static ByteString Normalize(ByteString pem)
     {
         ArgumentNullException.ThrowIfNull(pem);
-        string[] lines = Encoding.UTF8.GetString(pem.Span)
+        string[] lines = Encoding
+            .UTF8.GetString(pem.Span)
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return lines.Length == 0 ? ByteString.Empty : ByteString.CopyFromUtf8(string.Join('\n', lines) + "\n");
     }

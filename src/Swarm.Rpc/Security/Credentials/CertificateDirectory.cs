@@ -78,15 +78,20 @@ public sealed class CertificateDirectory
         (certificate, key, root) = FinishInterruptedSave(certificate, key, root);
         if (certificate is null || key is null || root is null)
         {
-            string missing = certificate is null ? CertificateFile : key is null ? KeyFile : RootFile;
+            string missing =
+                certificate is null ? CertificateFile
+                : key is null ? KeyFile
+                : RootFile;
             throw Damaged($"the file {missing} is missing");
         }
 
         if (expected is not null && !expected.Matches(root) && !ReadFormerRoots().Contains(expected.RootDigest))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
                 $"the state directory {Path} belongs to another cluster than the join token. "
-                + "To join the new cluster, stop the node and run 'swarmd leave --force' with the same options, or use an empty directory.");
+                    + "To join the new cluster, stop the node and run 'swarmd leave --force' with the same options, or use an empty directory."
+            );
         }
 
         NodeCredentials credentials;
@@ -150,16 +155,16 @@ public sealed class CertificateDirectory
     /// <param name="root">The root certificate and its key.</param>
     /// <exception cref="SwarmException">The directory cannot be written.</exception>
     internal void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
-    {
-        MakeDirectory();
-        foreach ((string name, ByteString content) in new[] { (RootKeyFile, Protect(root.KeyPem)), (RootFile, root.CertificatePem) })
         {
-            SafeFile.WriteNew(File(name), content.Span);
-            SafeFile.ReplaceWithNew(File(name));
-        }
+            MakeDirectory();
+            foreach ((string name, ByteString content) in new[] { (RootKeyFile, Protect(root.KeyPem)), (RootFile, root.CertificatePem) })
+            {
+                SafeFile.WriteNew(File(name), content.Span);
+                SafeFile.ReplaceWithNew(File(name));
+            }
 
-        SafeFile.SyncDirectory(Path);
-    });
+            SafeFile.SyncDirectory(Path);
+        });
 
     /// <summary>Reads the root certificate and its key.</summary>
     /// <returns>The root certificate and its key. Null if there is no root key.</returns>
@@ -188,32 +193,35 @@ public sealed class CertificateDirectory
 
     /// <summary>Deletes the root key. A manager that becomes a worker calls this method.</summary>
     internal void RemoveRootKey() => Guard("write", () =>
-    {
-        if (Directory.Exists(Path))
         {
-            System.IO.File.Delete(File(RootKeyFile));
-        }
-    });
+            if (Directory.Exists(Path))
+            {
+                System.IO.File.Delete(File(RootKeyFile));
+            }
+        });
 
     /// <summary>Deletes all files that <see cref="Save"/> and <see cref="SaveRoot"/> wrote.</summary>
     public void Clear() => Guard("write", () =>
-    {
-        if (!Directory.Exists(Path))
         {
-            return;
-        }
+            if (!Directory.Exists(Path))
+            {
+                return;
+            }
 
-        foreach (string name in new[] { CertificateFile, KeyFile, RootKeyFile, RootFile, FormerRootsFile })
-        {
-            System.IO.File.Delete(File(name));
-            System.IO.File.Delete(File(name) + SafeFile.NewSuffix);
-        }
-    });
+            foreach (string name in new[] { CertificateFile, KeyFile, RootKeyFile, RootFile, FormerRootsFile })
+            {
+                System.IO.File.Delete(File(name));
+                System.IO.File.Delete(File(name) + SafeFile.NewSuffix);
+            }
+        });
 
     // All three new files were on disk before the first file was renamed. So if the key is already the new one but the certificate is the
     // old one, the new certificate still exists and can be renamed. If nothing was renamed yet, the old certificate and key match.
     private (ByteString? Certificate, ByteString? Key, ByteString? Root) FinishInterruptedSave(
-        ByteString? certificate, ByteString? key, ByteString? root)
+        ByteString? certificate,
+        ByteString? key,
+        ByteString? root
+    )
     {
         if (certificate is not null && key is not null && _issuer.IsKeyOf(certificate, key))
         {
@@ -231,12 +239,16 @@ public sealed class CertificateDirectory
         return (Read(CertificateFile), ReadKey(KeyFile, out _), Read(RootFile));
     }
 
-    private string[] ReadFormerRoots() =>
-        (Read(FormerRootsFile)?.ToStringUtf8() ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private string[] ReadFormerRoots() => (Read(FormerRootsFile)?.ToStringUtf8() ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     private void KeepFormerRoot(ByteString next)
     {
-        if (Read(RootFile) is { } root && !root.Equals(next) && JoinToken.DigestOf(root) is var digest && !ReadFormerRoots().Contains(digest))
+        if (
+            Read(RootFile) is { } root
+            && !root.Equals(next)
+            && JoinToken.DigestOf(root) is var digest
+            && !ReadFormerRoots().Contains(digest)
+        )
         {
             string[] digests = [.. ReadFormerRoots().TakeLast(MaxFormerRoots - 1), digest];
             SafeFile.WriteNew(File(FormerRootsFile), ByteString.CopyFromUtf8(string.Join('\n', digests)).Span);
@@ -261,17 +273,19 @@ public sealed class CertificateDirectory
 
         return !EncryptedKeyPem.IsEncrypted(stored)
             ? stored
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+            : throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
                 $"the key in {File(name)} is encrypted, because this node is a locked manager. Start it with its unlock key "
-                + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.UnlockKey) and with the file that contains its encrypted keys.");
+                    + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.UnlockKey) and with the file that contains its encrypted keys."
+            );
     }
 
     private void Rewrite(string name, ByteString keyPem) => Guard("write", () =>
-    {
-        SafeFile.WriteNew(File(name), Protect(keyPem).Span);
-        SafeFile.ReplaceWithNew(File(name));
-        SafeFile.SyncDirectory(Path);
-    });
+        {
+            SafeFile.WriteNew(File(name), Protect(keyPem).Span);
+            SafeFile.ReplaceWithNew(File(name));
+            SafeFile.SyncDirectory(Path);
+        });
 
     private void CommitNewFiles()
     {
@@ -324,8 +338,11 @@ public sealed class CertificateDirectory
         }
         catch (UnauthorizedAccessException e)
         {
-            throw new SwarmException(SwarmErrorCode.PermissionDenied,
-                $"this user cannot {verb} the state directory {Path}: {e.Message}", e);
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                $"this user cannot {verb} the state directory {Path}: {e.Message}",
+                e
+            );
         }
         catch (IOException e)
         {
@@ -333,7 +350,11 @@ public sealed class CertificateDirectory
         }
     }
 
-    private SwarmException Damaged(string what, Exception? cause = null) => new(SwarmErrorCode.FailedPrecondition,
-        $"the certificates in {Path} are damaged: {what}. Restore the files. "
-        + "If other managers run, you can also copy the directory, empty it, and join again.", cause);
+    private SwarmException Damaged(string what, Exception? cause = null) =>
+        new(
+            SwarmErrorCode.FailedPrecondition,
+            $"the certificates in {Path} are damaged: {what}. Restore the files. "
+                + "If other managers run, you can also copy the directory, empty it, and join again.",
+            cause
+        );
 }

@@ -48,12 +48,13 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <summary>
     /// Gets the information about the certificate that a node sends to managers. With it, managers can follow a root rotation.
     /// </summary>
-    internal NodeTLSInfo TlsInfo => new()
-    {
-        TrustRoot = RootPem,
-        CertIssuerSubject = Info.IssuerSubject,
-        CertIssuerPublicKey = Info.IssuerPublicKey,
-    };
+    internal NodeTLSInfo TlsInfo =>
+        new()
+        {
+            TrustRoot = RootPem,
+            CertIssuerSubject = Info.IssuerSubject,
+            CertIssuerPublicKey = Info.IssuerPublicKey,
+        };
 
     /// <summary>
     /// Creates credentials. Does not check whether the certificate is trusted. To check this, use <see cref="CertificateIssuer.Verify"/>.

@@ -23,7 +23,12 @@ internal static class SafeFile
     /// <summary>Opens and locks a file. Only its owner can open a new file, so no other user can read or lock it.</summary>
     public static FileStream OpenLocked(string path, FileMode mode)
     {
-        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None };
+        var options = new FileStreamOptions
+        {
+            Mode = mode,
+            Access = FileAccess.ReadWrite,
+            Share = FileShare.None,
+        };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;

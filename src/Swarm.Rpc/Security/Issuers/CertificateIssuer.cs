@@ -42,7 +42,12 @@ public abstract class CertificateIssuer
     /// InvalidArgument: the certificate request is not valid. FailedPrecondition: the root key does not belong to the root certificate.
     /// </exception>
     internal abstract ByteString Issue(
-        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter);
+        CertificateKeyPair root,
+        ByteString requestPem,
+        CertificateSubject subject,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter
+    );
 
     /// <summary>Reads a node certificate. Does not check whether it is trusted.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
@@ -127,7 +132,8 @@ internal sealed record NodeCertificateInfo(
     DateTimeOffset NotBefore,
     DateTimeOffset NotAfter,
     ByteString IssuerSubject,
-    ByteString IssuerPublicKey);
+    ByteString IssuerPublicKey
+);
 
 /// <summary>The content of a certificate that can sign other certificates. It contains no secrets.</summary>
 /// <param name="Subject">The subject, in DER.</param>

@@ -23,9 +23,7 @@ public sealed class ClusterCa
     /// <param name="root">The root certificate and its key.</param>
     /// <exception cref="SwarmException">FailedPrecondition: the key does not belong to the certificate.</exception>
     public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root)
-        : this(issuer, root, root.CertificatePem, ByteString.Empty)
-    {
-    }
+        : this(issuer, root, root.CertificatePem, ByteString.Empty) { }
 
     /// <summary>
     /// Creates a certificate authority for a cluster that changes its root, or has changed it. New certificates contain the cross
@@ -42,8 +40,10 @@ public sealed class ClusterCa
     {
         if (!issuer.IsKeyOf(root.CertificatePem, root.KeyPem))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
-                "the root key does not belong to the root certificate. Use a key and a certificate that were created together.");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the root key does not belong to the root certificate. Use a key and a certificate that were created together."
+            );
         }
 
         _issuer = issuer;
@@ -94,7 +94,13 @@ public sealed class ClusterCa
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
     public ByteString IssueNodeCertificate(
-        ByteString requestPem, string nodeId, NodeRole role, string organization, TimeSpan validity, DateTimeOffset now)
+        ByteString requestPem,
+        string nodeId,
+        NodeRole role,
+        string organization,
+        TimeSpan validity,
+        DateTimeOffset now
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(nodeId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
@@ -112,7 +118,13 @@ public sealed class ClusterCa
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
     internal ByteString IssueClientCertificate(
-        ByteString requestPem, string clientId, bool isReadOnly, string organization, TimeSpan validity, DateTimeOffset now)
+        ByteString requestPem,
+        string clientId,
+        bool isReadOnly,
+        string organization,
+        TimeSpan validity,
+        DateTimeOffset now
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
@@ -144,7 +156,12 @@ public sealed class ClusterCa
     /// <param name="now">The current time.</param>
     /// <returns>The credentials.</returns>
     public ClientCredentials IssueClientCredentials(
-        string clientId, bool isReadOnly, string organization, TimeSpan validity, DateTimeOffset now)
+        string clientId,
+        bool isReadOnly,
+        string organization,
+        TimeSpan validity,
+        DateTimeOffset now
+    )
     {
         CertificateKeyPair request = _issuer.CreateRequest();
         ByteString certificate = IssueClientCertificate(request.CertificatePem, clientId, isReadOnly, organization, validity, now);

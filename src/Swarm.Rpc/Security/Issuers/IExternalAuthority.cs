@@ -37,7 +37,11 @@ internal interface IExternalAuthority
 /// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
 /// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
 internal sealed record ExternalCertificateRequest(
-    ByteString RequestPem, CertificateSubject? Subject, IReadOnlyList<string> ServerNames, bool IsAuthority = false)
+    ByteString RequestPem,
+    CertificateSubject? Subject,
+    IReadOnlyList<string> ServerNames,
+    bool IsAuthority = false
+)
 {
     public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
     {

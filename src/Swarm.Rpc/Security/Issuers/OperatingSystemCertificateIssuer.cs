@@ -40,12 +40,18 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         var subject = new CertificateSubject("", "", SwarmRoleNames.CertificateAuthority);
         var request = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
-            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true)
+        );
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
         DateTimeOffset from = WholeSeconds(now - ClusterCa.Backdate);
         using X509Certificate2 root = request.Create(
-            request.SubjectName, X509SignatureGenerator.CreateForECDsa(key), from, WholeSeconds(now).AddYears(RootYears), NewSerial());
+            request.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(key),
+            from,
+            WholeSeconds(now).AddYears(RootYears),
+            NewSerial()
+        );
         return new CertificateKeyPair(ToPem(root.ExportCertificatePem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
@@ -56,10 +62,16 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return new CertificateKeyPair(ToPem(request.CreateSigningRequestPem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    internal override void CheckRequest(ByteString requestPem) => CheckedRequests.AddOrUpdate(requestPem, OpenRequest(requestPem).PublicKey);
+    internal override void CheckRequest(ByteString requestPem) =>
+        CheckedRequests.AddOrUpdate(requestPem, OpenRequest(requestPem).PublicKey);
 
     internal override ByteString Issue(
-        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+        CertificateKeyPair root,
+        ByteString requestPem,
+        CertificateSubject subject,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter
+    )
     {
         PublicKey key = CheckedRequests.Remove(requestPem, out PublicKey? known) ? known : OpenRequest(requestPem).PublicKey;
         OpenedRoot issuer = OpenedRoots.GetValue(root, static pair => OpenRoot(pair.CertificatePem, OpenKey(pair.KeyPem)));
@@ -71,7 +83,9 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the
             // root has expired.
             DateTimeOffset rootEnd = issuer.Certificate.NotAfter.ToUniversalTime();
-            return ToPem(PemEncoding.WriteString("CERTIFICATE", Sign(certificate, issuer, notBefore, notAfter < rootEnd ? notAfter : rootEnd)));
+            return ToPem(
+                PemEncoding.WriteString("CERTIFICATE", Sign(certificate, issuer, notBefore, notAfter < rootEnd ? notAfter : rootEnd))
+            );
         }
     }
 
@@ -96,7 +110,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         try
         {
             return new CertificateInfo(
-                CertificateSubject.Read(chain[0]), chain[0].NotBefore.ToUniversalTime(), chain[0].NotAfter.ToUniversalTime());
+                CertificateSubject.Read(chain[0]),
+                chain[0].NotBefore.ToUniversalTime(),
+                chain[0].NotAfter.ToUniversalTime()
+            );
         }
         finally
         {
@@ -139,7 +156,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return new CertificateAuthorityInfo(
             ByteString.CopyFrom(authority.SubjectName.RawData),
             ByteString.CopyFrom(authority.PublicKey.ExportSubjectPublicKeyInfo()),
-            authority.NotAfter.ToUniversalTime());
+            authority.NotAfter.ToUniversalTime()
+        );
     }
 
     internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
@@ -159,7 +177,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             Generator(signer),
             authority.NotBefore.ToUniversalTime(),
             authority.NotAfter.ToUniversalTime(),
-            NewSerial());
+            NewSerial()
+        );
         return CertificateSignature.Verify(cross, issuer)
             ? ToPem(cross.ExportCertificatePem())
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
@@ -189,7 +208,12 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             // One signature shows that peers will accept all signatures of this key.
             var probe = new CertificateRequest(opened.Certificate.SubjectName, opened.Signer.PublicKey, HashAlgorithmName.SHA256);
             using X509Certificate2 signed = probe.Create(
-                probe.SubjectName, opened.Signer, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch, NewSerial());
+                probe.SubjectName,
+                opened.Signer,
+                DateTimeOffset.UnixEpoch,
+                DateTimeOffset.UnixEpoch,
+                NewSerial()
+            );
             return CertificateSignature.Verify(signed, opened.Certificate)
                 ? opened
                 : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
@@ -205,19 +229,29 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     private static NodeCertificateInfo Read(X509Certificate2 certificate, IReadOnlyList<X509Certificate2> authorities)
     {
         CertificateSubject subject = CertificateSubject.Read(certificate);
-        if (!SwarmRoleNames.TryParse(subject.OrganizationalUnit, out NodeRole role) || subject.CommonName.Length == 0
-            || subject.Organization.Length == 0)
+        if (
+            !SwarmRoleNames.TryParse(subject.OrganizationalUnit, out NodeRole role)
+            || subject.CommonName.Length == 0
+            || subject.Organization.Length == 0
+        )
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument,
-                "this is not a node certificate: "
-                + "its subject must have O (cluster), OU (swarm-manager or swarm-worker) and CN (node)");
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "this is not a node certificate: " + "its subject must have O (cluster), OU (swarm-manager or swarm-worker) and CN (node)"
+            );
         }
 
         // While a cluster changes its root, nodes do not trust the new root yet. Its cross certificate follows the node certificate.
         X509Certificate2? issuer = authorities.FirstOrDefault(authority => CertificateSignature.Verify(certificate, authority));
-        return new NodeCertificateInfo(subject.CommonName, role, subject.Organization, certificate.NotBefore.ToUniversalTime(),
-            certificate.NotAfter.ToUniversalTime(), ByteString.CopyFrom(certificate.IssuerName.RawData),
-            issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo()));
+        return new NodeCertificateInfo(
+            subject.CommonName,
+            role,
+            subject.Organization,
+            certificate.NotBefore.ToUniversalTime(),
+            certificate.NotAfter.ToUniversalTime(),
+            ByteString.CopyFrom(certificate.IssuerName.RawData),
+            issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo())
+        );
     }
 
     // Encodes a certificate (RFC 5280 §4.1). CertificateRequest.Create gives the same bytes, but it also loads them, which is slow.
@@ -331,8 +365,11 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         try
         {
             CertificateRequest request = CertificateRequest.LoadSigningRequestPem(
-                Encoding.UTF8.GetString(pem.Span), HashAlgorithmName.SHA256, CertificateRequestLoadOptions.Default,
-                RSASignaturePadding.Pkcs1);
+                Encoding.UTF8.GetString(pem.Span),
+                HashAlgorithmName.SHA256,
+                CertificateRequestLoadOptions.Default,
+                RSASignaturePadding.Pkcs1
+            );
             CheckStrength(request.PublicKey);
             return request;
         }
@@ -354,16 +391,19 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         using RSA? rsa = key.GetRSAPublicKey();
         if (elliptic is not { KeySize: >= 256 } && rsa is not { KeySize: >= MinRsaBits })
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument,
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
                 "the certificate request is not valid: "
-                + $"its key must be an elliptic curve key of at least 256 bits or an RSA key of at least {MinRsaBits} bits");
+                    + $"its key must be an elliptic curve key of at least 256 bits or an RSA key of at least {MinRsaBits} bits"
+            );
         }
     }
 
     private static AsymmetricAlgorithm OpenKey(ByteString pem)
     {
         string text = Encoding.UTF8.GetString(pem.Span);
-        return TryImport(ECDsa.Create(), text) ?? TryImport(RSA.Create(), text)
+        return TryImport(ECDsa.Create(), text)
+            ?? TryImport(RSA.Create(), text)
             ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a supported private key in PEM");
     }
 
@@ -382,9 +422,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    private static X509SignatureGenerator Generator(AsymmetricAlgorithm key) => key is RSA rsa
-        ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
-        : X509SignatureGenerator.CreateForECDsa((ECDsa)key);
+    private static X509SignatureGenerator Generator(AsymmetricAlgorithm key) =>
+        key is RSA rsa
+            ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
+            : X509SignatureGenerator.CreateForECDsa((ECDsa)key);
 
     private static byte[] NewSerial()
     {
@@ -413,8 +454,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     private static X509Certificate2 OpenAuthority(ByteString pem)
     {
         IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "certificate of the authority");
-        if (certificates.Count == 1
-            && certificates[0].Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is { CertificateAuthority: true })
+        if (
+            certificates.Count == 1
+            && certificates[0].Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is { CertificateAuthority: true }
+        )
         {
             return certificates[0];
         }
@@ -422,7 +465,9 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         DisposeAll(certificates);
 
         throw new SwarmException(
-            SwarmErrorCode.InvalidArgument, "this must be exactly one certificate, and it must be allowed to sign other certificates");
+            SwarmErrorCode.InvalidArgument,
+            "this must be exactly one certificate, and it must be allowed to sign other certificates"
+        );
     }
 
     // Lock this object to use it: certificates and keys of .NET are not thread-safe.

@@ -38,7 +38,10 @@ public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnly
 
         CertificateAuthorityInfo authority = issuer.ReadAuthority(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
-            authority.IsIssuerOf(node) ? 0 : node.Status?.State == NodeStatus.Types.State.Ready ? 1 : 2);
+            authority.IsIssuerOf(node) ? 0
+            : node.Status?.State == NodeStatus.Types.State.Ready ? 1
+            : 2
+        );
         return new RootRotationProgress([.. groups[0]], [.. groups[1]], [.. groups[2]]);
     }
 }

@@ -26,7 +26,9 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
     {
         string key = NewKey();
         return new CertificateKeyPair(
-            Write("ROOT", Public(key), Seconds(now - ClusterCa.Backdate), Seconds(now.AddYears(20))), Write("KEY", key));
+            Write("ROOT", Public(key), Seconds(now - ClusterCa.Backdate), Seconds(now.AddYears(20))),
+            Write("KEY", key)
+        );
     }
 
     internal override CertificateKeyPair CreateRequest()
@@ -38,7 +40,12 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
     internal override void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
 
     internal override ByteString Issue(
-        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+        CertificateKeyPair root,
+        ByteString requestPem,
+        CertificateSubject subject,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter
+    )
     {
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
         {
@@ -48,7 +55,15 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         string key = Fields(requestPem, "REQUEST", 1, "certificate request")[0];
         string issuer = Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0];
         return Write(
-            "CERTIFICATE", key, issuer, subject.Organization, subject.OrganizationalUnit, subject.CommonName, Seconds(notBefore), Seconds(notAfter));
+            "CERTIFICATE",
+            key,
+            issuer,
+            subject.Organization,
+            subject.OrganizationalUnit,
+            subject.CommonName,
+            Seconds(notBefore),
+            Seconds(notAfter)
+        );
     }
 
     internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
@@ -61,8 +76,15 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
 
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
         bool known = Blocks(rootPem, "ROOT").Concat(Blocks(certificatePem, "CROSS")).Any(authority => authority[0] == fields[1]);
-        return new NodeCertificateInfo(fields[4], role, fields[2], Time(fields[5]), Time(fields[6]),
-            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), known ? ByteString.CopyFromUtf8(fields[1]) : ByteString.Empty);
+        return new NodeCertificateInfo(
+            fields[4],
+            role,
+            fields[2],
+            Time(fields[5]),
+            Time(fields[6]),
+            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority),
+            known ? ByteString.CopyFromUtf8(fields[1]) : ByteString.Empty
+        );
     }
 
     internal override CertificateInfo ReadSubject(ByteString certificatePem)
@@ -75,8 +97,8 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
-        string? problem = !FindTrustedKeys(certificatePem, rootPem).Contains(fields[1])
-            ? "the certificate is not signed by a trusted root"
+        string? problem =
+            !FindTrustedKeys(certificatePem, rootPem).Contains(fields[1]) ? "the certificate is not signed by a trusted root"
             : now < Time(fields[5]) ? $"the certificate is not valid before {Time(fields[5]):u}. Check the clocks."
             : now > Time(fields[6]) ? $"the certificate expired at {Time(fields[6]):u}"
             : null;
@@ -99,7 +121,10 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
             ? Fields(authorityPem, "CROSS", 4, "certificate of the authority")
             : Fields(authorityPem, "ROOT", 3, "certificate of the authority");
         return new CertificateAuthorityInfo(
-            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), ByteString.CopyFromUtf8(fields[0]), Time(fields[^1]));
+            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority),
+            ByteString.CopyFromUtf8(fields[0]),
+            Time(fields[^1])
+        );
     }
 
     internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)

@@ -68,8 +68,9 @@ internal sealed class JoinMachine
             (JoinStep.FetchRoot, JoinOutcome.RootReceived received) => OnRootReceived(received.RootPem),
             (JoinStep.RequestCertificate, JoinOutcome.Requested requested) => OnNodeIdReceived(requested.NodeId),
             (JoinStep.PollStatus, JoinOutcome.StatusReceived received) => OnStatusReceived(received.Response, now),
-            (JoinStep.FetchRoot or JoinStep.RequestCertificate or JoinStep.PollStatus, JoinOutcome.CallFailed failed) =>
-                OnCallFailed(failed.Error),
+            (JoinStep.FetchRoot or JoinStep.RequestCertificate or JoinStep.PollStatus, JoinOutcome.CallFailed failed) => OnCallFailed(
+                failed.Error
+            ),
             _ => throw new InvalidOperationException($"the outcome {outcome} does not belong to the step {_last}"),
         };
         return _last = next;
@@ -88,15 +89,17 @@ internal sealed class JoinMachine
         return RequestCertificate();
     }
 
-    private JoinStep.RequestCertificate RequestCertificate() => new(
-        _root,
-        new IssueNodeCertificateRequest
-        {
-            Csr = _request.CertificatePem,
-            Token = _current is null ? _options.Token?.Text ?? "" : "",
-            Availability = _options.Availability,
-        },
-        _options.CallTimeout);
+    private JoinStep.RequestCertificate RequestCertificate() =>
+        new(
+            _root,
+            new IssueNodeCertificateRequest
+            {
+                Csr = _request.CertificatePem,
+                Token = _current is null ? _options.Token?.Text ?? "" : "",
+                Availability = _options.Availability,
+            },
+            _options.CallTimeout
+        );
 
     private JoinStep OnNodeIdReceived(string nodeId)
     {
@@ -119,21 +122,28 @@ internal sealed class JoinMachine
         Certificate? certificate = response.Certificate;
         if (state == IssuanceStatus.Types.State.Failed)
         {
-            return new JoinStep.Failed(new SwarmException(SwarmErrorCode.PermissionDenied,
-                $"the manager could not issue a certificate: {response.Status!.Err}"));
+            return new JoinStep.Failed(
+                new SwarmException(SwarmErrorCode.PermissionDenied, $"the manager could not issue a certificate: {response.Status!.Err}")
+            );
         }
 
         // The status can still contain the previous certificate of the node. Only a certificate for this request is accepted.
-        bool issued = state is IssuanceStatus.Types.State.Issued or IssuanceStatus.Types.State.Rotate
-            && certificate is { Certificate_.IsEmpty: false } && certificate.Csr.Equals(_request.CertificatePem);
+        bool issued =
+            state is IssuanceStatus.Types.State.Issued or IssuanceStatus.Types.State.Rotate
+            && certificate is { Certificate_.IsEmpty: false }
+            && certificate.Csr.Equals(_request.CertificatePem);
         if (issued)
         {
             return Finish(certificate!.Certificate_, now);
         }
 
         return ++_polls >= _options.MaxPolls
-            ? new JoinStep.Failed(new SwarmException(SwarmErrorCode.DeadlineExceeded,
-                "the manager did not issue a certificate in time. Check its log, and check that the cluster has a leader."))
+            ? new JoinStep.Failed(
+                new SwarmException(
+                    SwarmErrorCode.DeadlineExceeded,
+                    "the manager did not issue a certificate in time. Check its log, and check that the cluster has a leader."
+                )
+            )
             : new JoinStep.Pause(PollInterval, Poll());
     }
 
@@ -146,7 +156,8 @@ internal sealed class JoinMachine
             return credentials.NodeId == _nodeId
                 ? new JoinStep.Done(credentials)
                 : new JoinStep.Failed(
-                    new SwarmException(SwarmErrorCode.PermissionDenied, "the manager issued the certificate of another node"));
+                    new SwarmException(SwarmErrorCode.PermissionDenied, "the manager issued the certificate of another node")
+                );
         }
         catch (SwarmException e)
         {
@@ -168,22 +179,31 @@ internal sealed class JoinMachine
             return ++_polls >= _options.MaxPolls ? new JoinStep.Failed(error) : again;
         }
 
-        return ++_failures >= _options.MaxTries
-            ? new JoinStep.Failed(error)
-            : new JoinStep.Pause(_options.RetryDelay, again);
+        return ++_failures >= _options.MaxTries ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, again);
     }
 
     private static bool IsWaiting(JoinStep step, SwarmException error) =>
         step is JoinStep.PollStatus && error.Code == SwarmErrorCode.DeadlineExceeded;
 
-    private static bool IsTemporary(SwarmException error) => error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded
-        or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.ResourceExhausted or SwarmErrorCode.Aborted
-        or SwarmErrorCode.Internal or SwarmErrorCode.NotFound;
+    private static bool IsTemporary(SwarmException error) =>
+        error.Code
+            is SwarmErrorCode.Unavailable
+                or SwarmErrorCode.DeadlineExceeded
+                or SwarmErrorCode.NotLeader
+                or SwarmErrorCode.OutcomeUnknown
+                or SwarmErrorCode.ResourceExhausted
+                or SwarmErrorCode.Aborted
+                or SwarmErrorCode.Internal
+                or SwarmErrorCode.NotFound;
 
-    private SwarmException Explain(SwarmException error) => error.Code == SwarmErrorCode.InvalidArgument && !IsRenewal
-        ? new SwarmException(SwarmErrorCode.PermissionDenied,
-            $"the manager rejected the join token: {error.Message.TrimEnd('.')}", error)
-        : error;
+    private SwarmException Explain(SwarmException error) =>
+        error.Code == SwarmErrorCode.InvalidArgument && !IsRenewal
+            ? new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                $"the manager rejected the join token: {error.Message.TrimEnd('.')}",
+                error
+            )
+            : error;
 }
 
 /// <summary>The next step that the caller of a <see cref="JoinMachine"/> must execute.</summary>

@@ -42,7 +42,8 @@ public sealed class JoinOptions
         if (CallTimeout <= TimeSpan.Zero || RetryDelay < TimeSpan.Zero)
         {
             throw new ArgumentException(
-                $"{nameof(JoinOptions)}: {nameof(CallTimeout)} must be greater than 0, and delays must not be negative.");
+                $"{nameof(JoinOptions)}: {nameof(CallTimeout)} must be greater than 0, and delays must not be negative."
+            );
         }
     }
 }

@@ -90,8 +90,10 @@ public sealed class JoinToken
         if (skip == 3 && parts[2] != "0")
         {
             throw parts[2] == "1"
-                ? new SwarmException(SwarmErrorCode.FailedPrecondition,
-                    "the cluster of this join token requires FIPS mode, which this node does not support")
+                ? new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    "the cluster of this join token requires FIPS mode, which this node does not support"
+                )
                 : Invalid("the FIPS part of the join token is neither 0 nor 1");
         }
 
@@ -135,17 +137,24 @@ public sealed class JoinToken
     /// <returns>SWMTKN-1-DIGEST-….</returns>
     public override string ToString() => Text[..^SecretLength] + "…";
 
-    internal static SwarmException CreateWrongRootError() => new(
-        SwarmErrorCode.PermissionDenied,
-        "the join token does not belong to this cluster: the manager has a root certificate with another digest. Check the address. " + HowToGetOne);
+    internal static SwarmException CreateWrongRootError() =>
+        new(
+            SwarmErrorCode.PermissionDenied,
+            "the join token does not belong to this cluster: the manager has a root certificate with another digest. Check the address. "
+                + HowToGetOne
+        );
 
     private static void CheckPart(string part, int length, string what)
     {
         if (part.Length != length)
         {
             string problem = part.Length < length ? "too short" : "too long";
-            throw Invalid(string.Create(CultureInfo.InvariantCulture,
-                $"the join token is {problem}: its {what} has {part.Length} characters instead of {length}"));
+            throw Invalid(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"the join token is {problem}: its {what} has {part.Length} characters instead of {length}"
+                )
+            );
         }
 
         if (part.AsSpan().ContainsAnyExcept(Digits))

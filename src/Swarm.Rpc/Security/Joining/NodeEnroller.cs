@@ -46,14 +46,22 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     /// <exception cref="SwarmException">The certificate cannot be renewed. The message contains the reason in one line.</exception>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public Task<NodeCredentials> RenewAsync(
-        Func<string> pick, NodeCredentialsSource current, JoinOptions options, CancellationToken cancellationToken)
+        Func<string> pick,
+        NodeCredentialsSource current,
+        JoinOptions options,
+        CancellationToken cancellationToken
+    )
     {
         NodeCredentials own = current.Current ?? throw new ArgumentException("there are no credentials to renew", nameof(current));
         return RunAsync(new JoinMachine(issuer, options, own), pick, current, cancellationToken);
     }
 
     private async Task<NodeCredentials> RunAsync(
-        JoinMachine machine, Func<string> pick, NodeCredentialsSource? current, CancellationToken cancellationToken)
+        JoinMachine machine,
+        Func<string> pick,
+        NodeCredentialsSource? current,
+        CancellationToken cancellationToken
+    )
     {
         await using var authority = new AuthorityConnection(transport, current);
         JoinStep step = machine.Start();
@@ -77,7 +85,11 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     }
 
     private async Task<JoinOutcome> CallAsync(
-        JoinStep step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
+        JoinStep step,
+        string address,
+        AuthorityConnection authority,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -101,48 +113,71 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         }
     }
 
-    private static string Describe(JoinStep step) => step switch
-    {
-        JoinStep.FetchRoot => "get the root certificate from",
-        JoinStep.RequestCertificate => "request a certificate from",
-        _ => "get the new certificate from",
-    };
+    private static string Describe(JoinStep step) =>
+        step switch
+        {
+            JoinStep.FetchRoot => "get the root certificate from",
+            JoinStep.RequestCertificate => "request a certificate from",
+            _ => "get the new certificate from",
+        };
 
-    private static SwarmException Explain(RpcException e, string address) => e switch
-    {
-        // The status contains no text if the deadline of this call passed.
-        { StatusCode: StatusCode.DeadlineExceeded, Status.Detail.Length: 0 } => new SwarmException(
-            SwarmErrorCode.DeadlineExceeded, $"no response from {address} in time. Check the address and that the manager is running.", e),
+    private static SwarmException Explain(RpcException e, string address) =>
+        e switch
+        {
+            // The status contains no text if the deadline of this call passed.
+            { StatusCode: StatusCode.DeadlineExceeded, Status.Detail.Length: 0 } => new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"no response from {address} in time. Check the address and that the manager is running.",
+                e
+            ),
 
-        // A manager that is still joining serves only the other managers. The next attempt can ask another one.
-        { StatusCode: StatusCode.Unimplemented } => new SwarmException(
-            SwarmErrorCode.Unavailable, $"{address} does not issue certificates yet. Check that it is a manager of the cluster.", e),
-        _ => RpcErrors.ToSwarmException(e),
-    };
+            // A manager that is still joining serves only the other managers. The next attempt can ask another one.
+            { StatusCode: StatusCode.Unimplemented } => new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"{address} does not issue certificates yet. Check that it is a manager of the cluster.",
+                e
+            ),
+            _ => RpcErrors.ToSwarmException(e),
+        };
 
     private async Task<JoinOutcome> FetchRootAsync(JoinStep.FetchRoot step, string address, CancellationToken cancellationToken)
     {
         await using IRpcConnection connection = transport
             .CreateConnector(RpcTrust.Unverified)
             .Connect(address, SwarmRoleNames.CertificateAuthority);
-        GetRootCACertificateResponse response = await new CA.CAClient(connection.Invoker)
-            .GetRootCACertificateAsync(new GetRootCACertificateRequest(), Options(step.Timeout, cancellationToken));
+        GetRootCACertificateResponse response = await new CA.CAClient(connection.Invoker).GetRootCACertificateAsync(
+            new GetRootCACertificateRequest(),
+            Options(step.Timeout, cancellationToken)
+        );
         return new JoinOutcome.RootReceived(response.Certificate);
     }
 
     private async Task<JoinOutcome> RequestAsync(
-        JoinStep.RequestCertificate step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
+        JoinStep.RequestCertificate step,
+        string address,
+        AuthorityConnection authority,
+        CancellationToken cancellationToken
+    )
     {
         NodeCA.NodeCAClient client = await authority.OpenAsync(step.RootPem, address);
-        IssueNodeCertificateResponse response = await client.IssueNodeCertificateAsync(step.Request, Options(step.Timeout, cancellationToken));
+        IssueNodeCertificateResponse response = await client.IssueNodeCertificateAsync(
+            step.Request,
+            Options(step.Timeout, cancellationToken)
+        );
         return new JoinOutcome.Requested(response.NodeId);
     }
 
     private async Task<JoinOutcome> PollAsync(
-        JoinStep.PollStatus step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
+        JoinStep.PollStatus step,
+        string address,
+        AuthorityConnection authority,
+        CancellationToken cancellationToken
+    )
     {
         NodeCA.NodeCAClient client = await authority.OpenAsync(step.RootPem, address);
-        return new JoinOutcome.StatusReceived(await client.NodeCertificateStatusAsync(step.Request, Options(step.Timeout, cancellationToken)));
+        return new JoinOutcome.StatusReceived(
+            await client.NodeCertificateStatusAsync(step.Request, Options(step.Timeout, cancellationToken))
+        );
     }
 
     private CallOptions Options(TimeSpan timeout, CancellationToken cancellationToken) =>

@@ -32,7 +32,8 @@ internal static class RenewalSchedule
     /// <param name="notBefore">The start of the validity.</param>
     /// <param name="notAfter">The end of the validity.</param>
     /// <returns>The time after 80 % of the validity.</returns>
-    public static DateTimeOffset GetLatest(DateTimeOffset notBefore, DateTimeOffset notAfter) => notBefore + ((notAfter - notBefore) * Latest);
+    public static DateTimeOffset GetLatest(DateTimeOffset notBefore, DateTimeOffset notAfter) =>
+        notBefore + ((notAfter - notBefore) * Latest);
 
     /// <summary>Calculates the delay after a failed renewal: 5 s, doubled after each failure, up to 1 h.</summary>
     /// <param name="failures">The number of failures in a row, at least 1.</param>

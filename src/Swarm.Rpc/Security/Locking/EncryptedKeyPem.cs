@@ -31,6 +31,8 @@ internal static class EncryptedKeyPem
     public static byte[]? Read(ByteString stored)
     {
         string text = stored?.ToStringUtf8() ?? "";
-        return PemEncoding.TryFind(text, out PemFields fields) && text[fields.Label] == Label ? Convert.FromBase64String(text[fields.Base64Data]) : null;
+        return PemEncoding.TryFind(text, out PemFields fields) && text[fields.Label] == Label
+            ? Convert.FromBase64String(text[fields.Base64Data])
+            : null;
     }
 }

@@ -43,9 +43,10 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes. They are copied.</param>
     /// <returns>The key.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the number of bytes is wrong.</exception>
-    internal static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) => bytes.Length == KeyBytes
-        ? new UnlockKey(bytes.ToArray())
-        : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");
+    internal static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) =>
+        bytes.Length == KeyBytes
+            ? new UnlockKey(bytes.ToArray())
+            : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");
 
     /// <summary>Parses a key.</summary>
     /// <param name="text">The text that the user entered. Spaces around it are ignored.</param>

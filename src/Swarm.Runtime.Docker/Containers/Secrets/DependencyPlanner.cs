@@ -41,18 +41,28 @@ internal static class DependencyPlanner
     }
 
     private static DependencyFile File(
-        ContainerPlanContext context, string taskId, int index, string what, FileTarget target, string inside, ByteString data)
+        ContainerPlanContext context,
+        string taskId,
+        int index,
+        string what,
+        FileTarget target,
+        string inside,
+        ByteString data
+    )
     {
-        string directory = context.SecretsDirectory ?? throw new TaskControllerException(
-            $"{what}: secrets and configs are files in the memory of this host, but the engine is on another host. "
-            + "Run a node on the engine's host, or remove them from the service.");
+        string directory = context.SecretsDirectory
+            ?? throw new TaskControllerException(
+                $"{what}: secrets and configs are files in the memory of this host, but the engine is on another host. "
+                    + "Run a node on the engine's host, or remove them from the service."
+            );
         return new DependencyFile(
             Path.Combine(SecretsFiles.DirectoryOf(directory, taskId), index.ToString(CultureInfo.InvariantCulture)),
             Inside(target.Name, inside, what),
             data,
             Number(target.Uid, what),
             Number(target.Gid, what),
-            GoFileMode.ToUnix(target.Mode));
+            GoFileMode.ToUnix(target.Mode)
+        );
     }
 
     // As in Docker, the target ../x is the file /run/x.

@@ -59,8 +59,8 @@ internal static class SecretsFiles
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or TaskControllerException)
         {
             Discard(own, taskId);
-            throw e as TaskControllerException ?? new TaskControllerException(
-                $"cannot write the secrets and configs of task {taskId} to {root}: {ReasonOf(e)}", e);
+            throw e as TaskControllerException
+                ?? new TaskControllerException($"cannot write the secrets and configs of task {taskId} to {root}: {ReasonOf(e)}", e);
         }
         finally
         {
@@ -145,7 +145,9 @@ internal static class SecretsFiles
         catch (IOException e) when (e.HResult == Linux.EPERM)
         {
             throw new TaskControllerException(
-                $"cannot set the owner of the file for {file.Target} to user {file.User}, group {file.Group}. Run the node as root.", e);
+                $"cannot set the owner of the file for {file.Target} to user {file.User}, group {file.Group}. Run the node as root.",
+                e
+            );
         }
     }
 
@@ -183,7 +185,9 @@ internal static class SecretsFiles
         catch (UnauthorizedAccessException e)
         {
             throw new TaskControllerException(
-                $"cannot store secrets in {root}: it belongs to another user, or other users can write to it", e);
+                $"cannot store secrets in {root}: it belongs to another user, or other users can write to it",
+                e
+            );
         }
     }
 

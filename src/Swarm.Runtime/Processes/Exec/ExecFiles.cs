@@ -13,15 +13,14 @@ internal sealed class ExecFiles : IDisposable
     private SafeFileHandle? _input;
     private List<(SafeFileHandle File, LogStream Stream)> _outputs = [];
 
-    private ExecFiles()
-    {
-    }
+    private ExecFiles() { }
 
     /// <summary>The terminal that the program opens as its standard input, output and error output. Null for pipes.</summary>
     public string? TerminalPath { get; private set; }
 
     /// <summary>The descriptors for the program, and their numbers in the program. Empty for a terminal.</summary>
-    public IEnumerable<(int From, int To)> Descriptors => _childEnds.Select(static (file, number) => ((int)file.DangerousGetHandle(), number));
+    public IEnumerable<(int From, int To)> Descriptors =>
+        _childEnds.Select(static (file, number) => ((int)file.DangerousGetHandle(), number));
 
     /// <exception cref="IOException">The terminal or the pipes cannot be created.</exception>
     public static ExecFiles Create(TerminalSize? terminal, UserAccount? user)

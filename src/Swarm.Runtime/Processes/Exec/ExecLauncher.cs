@@ -21,16 +21,24 @@ internal static class ExecLauncher
     /// <exception cref="TaskControllerException">The program cannot run on this node. The message contains the reason.</exception>
     /// <exception cref="IOException">The start failed. No process runs.</exception>
     public static ProcessExec Launch(
-        ClusterTask task, ExecStart start, IEnumerable<string> variables, TaskRecord record, TaskDirectory directory, RunServices services,
-        TaskNamespace? network)
+        ClusterTask task,
+        ExecStart start,
+        IEnumerable<string> variables,
+        TaskRecord record,
+        TaskDirectory directory,
+        RunServices services,
+        TaskNamespace? network
+    )
     {
         ProcessPlan plan = ProcessPlanner.Plan(CreateTask(task, start), services.Options, record.FindServiceUser(directory));
         plan = plan with { Environment = [.. variables, .. plan.Environment] };
-        using SafeFileHandle? work = plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
-            ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
-            : null;
+        using SafeFileHandle? work =
+            plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
+                ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
+                : null;
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
-        using SafeFileHandle goRead = read, goWrite = write;
+        using SafeFileHandle goRead = read,
+            goWrite = write;
         using var files = ExecFiles.Create(start.TerminalSize, plan.User);
         List<(int, int)> descriptors = [(Number(goRead), ExecScript.GoDescriptor), .. files.Descriptors];
         if (work is not null)
@@ -44,7 +52,8 @@ internal static class ExecLauncher
             descriptors,
             plan.User,
             network,
-            files.TerminalPath);
+            files.TerminalPath
+        );
         try
         {
             if (record.Cgroup is { } cgroup)
@@ -112,5 +121,13 @@ internal static class ExecScript
         """;
 
     public static List<string> Arguments(string workingDirectory, ProcessPlan plan) =>
-        [SupervisorScript.Shell, "-c", SupervisorScript.FirstLine(plan) + Text, "swarm-exec", workingDirectory, plan.Program, .. plan.Arguments];
+        [
+            SupervisorScript.Shell,
+            "-c",
+            SupervisorScript.FirstLine(plan) + Text,
+            "swarm-exec",
+            workingDirectory,
+            plan.Program,
+            .. plan.Arguments,
+        ];
 }

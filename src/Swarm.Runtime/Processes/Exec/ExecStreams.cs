@@ -40,7 +40,12 @@ internal sealed class ExecStreams
     /// <param name="process">The process descriptor of the program.</param>
     /// <param name="input">The end for its input.</param>
     /// <param name="outputs">The ends for its output. A terminal has the same handle as the input.</param>
-    public ExecStreams(int pid, SafeFileHandle process, SafeFileHandle input, IReadOnlyList<(SafeFileHandle File, LogStream Stream)> outputs)
+    public ExecStreams(
+        int pid,
+        SafeFileHandle process,
+        SafeFileHandle input,
+        IReadOnlyList<(SafeFileHandle File, LogStream Stream)> outputs
+    )
     {
         (_pid, _process, _input, _outputs) = (pid, process, input, [.. outputs]);
         (_wakeRead, _wakeWrite) = ProcessWatcher.Pipe();
@@ -187,7 +192,11 @@ internal sealed class ExecStreams
             descriptors[2] = new LibC.PollFd { Fd = _writer is null || _input is null ? -1 : Number(_input), Events = Linux.POLLOUT };
             for (int i = 0; i < _outputs.Count; i++)
             {
-                descriptors[FirstOutput + i] = new LibC.PollFd { Fd = _reader is null ? -1 : Number(_outputs[i].File), Events = Linux.POLLIN };
+                descriptors[FirstOutput + i] = new LibC.PollFd
+                {
+                    Fd = _reader is null ? -1 : Number(_outputs[i].File),
+                    Events = Linux.POLLIN,
+                };
             }
 
             timeout = _exit.Task.IsCompleted && _reader is not null ? LastOutputMilliseconds : -1;

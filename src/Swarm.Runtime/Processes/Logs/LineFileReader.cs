@@ -17,15 +17,15 @@ internal sealed class LineFileReader(string path) : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;
 
-    private readonly SafeFileHandle _file =
-        File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+    private readonly SafeFileHandle _file = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
     /// <summary>The end of the last complete line that was read, as a file offset.</summary>
     public long Position { get; private set; }
 
-    public IEnumerable<TaskLogLine> ReadToEnd() => ReadEntries()
-        .Where(static entry => entry.Kind != 'h')
-        .Select(static entry => new TaskLogLine(entry.Time, entry.Kind == 'e' ? LogStream.Stderr : LogStream.Stdout, entry.Data));
+    public IEnumerable<TaskLogLine> ReadToEnd() =>
+        ReadEntries()
+            .Where(static entry => entry.Kind != 'h')
+            .Select(static entry => new TaskLogLine(entry.Time, entry.Kind == 'e' ? LogStream.Stderr : LogStream.Stdout, entry.Data));
 
     public IEnumerable<LineFileEntry> ReadEntries()
     {
@@ -67,12 +67,19 @@ internal sealed class LineFileReader(string path) : IDisposable
     {
         ReadOnlySpan<byte> span = line.Span;
         int kindAt = span.IndexOf((byte)' ') + 1;
-        if (kindAt <= 1 || span.Length < kindAt + 4
+        if (
+            kindAt <= 1
+            || span.Length < kindAt + 4
             || !DateTimeOffset.TryParseExact(
-                Encoding.ASCII.GetString(span[..(kindAt - 1)]), "O", CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal,
-                out DateTimeOffset time)
+                Encoding.ASCII.GetString(span[..(kindAt - 1)]),
+                "O",
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.AssumeUniversal,
+                out DateTimeOffset time
+            )
             || !Utf8Parser.TryParse(span[(kindAt + 2)..], out long offset, out int digits)
-            || span.Length < kindAt + 2 + digits + 1)
+            || span.Length < kindAt + 2 + digits + 1
+        )
         {
             return null;
         }

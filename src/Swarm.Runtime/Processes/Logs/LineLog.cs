@@ -133,7 +133,9 @@ internal sealed class LineLog : IDisposable
 
     /// <summary>Reads the log, with the selected streams, start time and tail.</summary>
     public async IAsyncEnumerable<TaskLogLine> ReadAsync(
-        LogSubscriptionOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         (LineFileReader? older, LineFileReader? reader, long generation) = OpenBoth();
         try

@@ -35,8 +35,13 @@ internal static unsafe class Spawner
     /// <returns>The process id.</returns>
     /// <exception cref="IOException">The program could not be started. The message contains the reason.</exception>
     public static int Start(
-        IReadOnlyList<string> arguments, IReadOnlyList<string> environment, IReadOnlyList<(int From, int To)> descriptors,
-        UserAccount? user, TaskNamespace? network = null, string? terminal = null)
+        IReadOnlyList<string> arguments,
+        IReadOnlyList<string> environment,
+        IReadOnlyList<(int From, int To)> descriptors,
+        UserAccount? user,
+        TaskNamespace? network = null,
+        string? terminal = null
+    )
     {
         if (user is null && network is null)
         {
@@ -101,12 +106,17 @@ internal static unsafe class Spawner
     }
 
     private static int Spawn(
-        IReadOnlyList<string> arguments, IReadOnlyList<string> environment, IReadOnlyList<(int From, int To)> descriptors, string? terminal,
-        bool asOther)
+        IReadOnlyList<string> arguments,
+        IReadOnlyList<string> environment,
+        IReadOnlyList<(int From, int To)> descriptors,
+        string? terminal,
+        bool asOther
+    )
     {
         // Prevents the child from inheriting other open files of the host program. Before Linux 5.11 this call fails, but .NET opens its
         // own files with this flag anyway.
-        const nint first = 3, closeOnExec = 4;
+        const nint first = 3,
+            closeOnExec = 4;
         _ = LibC.syscall(Linux.SYS_close_range, first, unchecked((nint)uint.MaxValue), closeOnExec);
         byte* actions = stackalloc byte[StructureBytes];
         byte* attributes = stackalloc byte[StructureBytes];
@@ -126,7 +136,11 @@ internal static unsafe class Spawner
             }
 
             Check(LibC.posix_spawnattr_setsigdefault(attributes, signals), "prepare");
-            int flags = LibC.POSIX_SPAWN_SETSID | LibC.POSIX_SPAWN_SETSIGDEF | LibC.POSIX_SPAWN_SETSIGMASK | (asOther ? LibC.POSIX_SPAWN_RESETIDS : 0);
+            int flags =
+                LibC.POSIX_SPAWN_SETSID
+                | LibC.POSIX_SPAWN_SETSIGDEF
+                | LibC.POSIX_SPAWN_SETSIGMASK
+                | (asOther ? LibC.POSIX_SPAWN_RESETIDS : 0);
             Check(LibC.posix_spawnattr_setflags(attributes, (short)flags), "prepare");
             Check(LibC.posix_spawn(out int pid, argv.Pointer[0], actions, attributes, argv.Pointer, envp.Pointer), "start");
             return pid;

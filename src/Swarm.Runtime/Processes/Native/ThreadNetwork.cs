@@ -26,14 +26,16 @@ internal static class ThreadNetwork
         Check(!ns.IsInvalid && LibC.setns(ns, Linux.CLONE_NEWNET) == 0, $"cannot enter the network namespace {network.Path}");
         Check(
             LibC.unshare(Linux.CLONE_NEWNS) == 0 && LibC.mount("", "/", "none", Linux.MS_SLAVE | Linux.MS_REC, 0) == 0,
-            "cannot create the list of mounts for the task");
+            "cannot create the list of mounts for the task"
+        );
 
         // The namespace of each task is a mount in this folder. Without this call, each task would get the mounts of all other tasks. With
         // 1,000 tasks, these would be a million mounts. An error means that the folder has no mounts.
         _ = LibC.umount2(Namespaces, LibC.MNT_DETACH);
         Check(
             LibC.mount(network.ResolvConf, ResolvConf, "none", Linux.MS_BIND, 0) == 0,
-            $"cannot replace {ResolvConf} for the task. Check that this file exists on the machine");
+            $"cannot replace {ResolvConf} for the task. Check that this file exists on the machine"
+        );
         foreach (string socket in s_resolvers.Where(File.Exists))
         {
             // Nothing listens on a regular file, so the connection fails, and the C library uses resolv.conf.

@@ -86,21 +86,27 @@ internal sealed class PortFile(string path, int maxPorts)
         }
     }
 
-    private static PortConfig Make(string name, PortConfig.Types.Protocol protocol, uint target, uint published) => new()
-    {
-        Name = name, Protocol = protocol, TargetPort = target, PublishedPort = published, PublishMode = PortConfig.Types.PublishMode.Host,
-    };
+    private static PortConfig Make(string name, PortConfig.Types.Protocol protocol, uint target, uint published) =>
+        new()
+        {
+            Name = name,
+            Protocol = protocol,
+            TargetPort = target,
+            PublishedPort = published,
+            PublishMode = PortConfig.Types.PublishMode.Host,
+        };
 
     private static uint? Number(string text) =>
         uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint port) && port is >= 1 and <= 65535 ? port : null;
 
-    private static PortConfig.Types.Protocol? Protocol(string text) => text.ToLowerInvariant() switch
-    {
-        "tcp" => PortConfig.Types.Protocol.Tcp,
-        "udp" => PortConfig.Types.Protocol.Udp,
-        "sctp" => PortConfig.Types.Protocol.Sctp,
-        _ => null,
-    };
+    private static PortConfig.Types.Protocol? Protocol(string text) =>
+        text.ToLowerInvariant() switch
+        {
+            "tcp" => PortConfig.Types.Protocol.Tcp,
+            "udp" => PortConfig.Types.Protocol.Udp,
+            "sctp" => PortConfig.Types.Protocol.Sctp,
+            _ => null,
+        };
 
     private string Read() => Encoding.Latin1.GetString(LibC.ReadStart(path, MaxBytes));
 }

@@ -34,10 +34,12 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
     /// name.</exception>
     public void Write(string directory, ClusterTask task, ITaskDependencies dependencies, UserAccount? user)
     {
-        (string Name, ByteString Data)[] secrets =
-            Name(TaskReferences.Secrets(task, dependencies).Select(static s => ((Annotations?)s.Spec.Annotations, s.Spec.Data)));
-        (string Name, ByteString Data)[] configs =
-            Name(TaskReferences.Configs(task, dependencies).Select(static c => ((Annotations?)c.Spec.Annotations, c.Spec.Data)));
+        (string Name, ByteString Data)[] secrets = Name(
+            TaskReferences.Secrets(task, dependencies).Select(static s => ((Annotations?)s.Spec.Annotations, s.Spec.Data))
+        );
+        (string Name, ByteString Data)[] configs = Name(
+            TaskReferences.Configs(task, dependencies).Select(static c => ((Annotations?)c.Spec.Annotations, c.Spec.Data))
+        );
         Delete(directory);
         using DirectoryHandle own = Create(directory);
         WriteAll(own, SecretsName, secrets, user);
@@ -73,12 +75,15 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
     // All versions of a secret or config have the same file name, so that a program finds the next version. A task that uses several versions
     // at once finds each of them under its own name.
     private static (string Name, ByteString Data)[] Name(IEnumerable<(Annotations? Annotations, ByteString Data)> files) =>
-    [
-        .. files.GroupBy(static f => DataVersion.Of(f.Annotations).Name, StringComparer.OrdinalIgnoreCase).SelectMany(static versions =>
-            versions.Count() == 1
-                ? versions.Select(f => (versions.Key, f.Data))
-                : versions.Select(static f => (f.Annotations?.Name ?? "", f.Data))),
-    ];
+        [
+            .. files
+                .GroupBy(static f => DataVersion.Of(f.Annotations).Name, StringComparer.OrdinalIgnoreCase)
+                .SelectMany(static versions =>
+                    versions.Count() == 1
+                        ? versions.Select(f => (versions.Key, f.Data))
+                        : versions.Select(static f => (f.Annotations?.Name ?? "", f.Data))
+                ),
+        ];
 
     // The lock prevents the deletion of the empty directory in memory before the directory of the task exists.
     private DirectoryHandle Create(string directory)

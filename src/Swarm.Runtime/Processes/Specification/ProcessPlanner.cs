@@ -51,7 +51,9 @@ internal static partial class ProcessPlanner
     /// directory belongs to <c>nobody</c>, the task runs as <c>nobody</c>, as in earlier versions.
     /// </summary>
     public static bool NeedsServiceUser(ClusterTask task, ProcessExecutorOptions options) =>
-        LibC.IsRoot && options.DefaultUser.Length == 0 && ReadSpec(task) is { User.Length: 0, Dir: var directory }
+        LibC.IsRoot
+        && options.DefaultUser.Length == 0
+        && ReadSpec(task) is { User.Length: 0, Dir: var directory }
         && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
 
     /// <summary>Creates the plan.</summary>
@@ -67,7 +69,8 @@ internal static partial class ProcessPlanner
             Require(!text.Contains('\0'), "command, arguments, environment and directory cannot contain a NUL character");
             Require(
                 Encoding.UTF8.GetByteCount(text) < MaxTextBytes,
-                $"an argument or variable is too long: the maximum is {MaxTextBytes - 1} bytes");
+                $"an argument or variable is too long: the maximum is {MaxTextBytes - 1} bytes"
+            );
         }
 
         int signal = StopSignal.Parse(spec.StopSignal);
@@ -80,8 +83,7 @@ internal static partial class ProcessPlanner
         string program = ResolveProgram(spec.Command, directory, options, user);
         Resources limits = task.Spec.Resources?.Limits ?? new Resources();
         Require(limits.MemoryBytes >= 0 && limits.NanoCpus >= 0, "limits of memory and cpu must not be negative");
-        return new ProcessPlan(
-            program, [.. spec.Args], [.. spec.Env], directory, user, signal, grace, limits.MemoryBytes, limits.NanoCpus);
+        return new ProcessPlan(program, [.. spec.Args], [.. spec.Env], directory, user, signal, grace, limits.MemoryBytes, limits.NanoCpus);
     }
 
     private static void CheckEnvironment(ProcessSpec spec)
@@ -94,7 +96,8 @@ internal static partial class ProcessPlanner
             Require(VariableName().IsMatch(name), $"environment variable name '{name}' is invalid: use letters, digits and underscores");
             Require(
                 name is not (TaskIdVariable or TaskDirectoryVariable),
-                $"environment variable {name} is reserved for the executor. Remove it from the specification.");
+                $"environment variable {name} is reserved for the executor. Remove it from the specification."
+            );
         }
     }
 
@@ -116,7 +119,8 @@ internal static partial class ProcessPlanner
         {
             Require(
                 user.Uid == LibC.geteuid() && user.Gid == LibC.getegid(),
-                $"cannot run as user {user.Name}, because the agent of this node does not run as root");
+                $"cannot run as user {user.Name}, because the agent of this node does not run as root"
+            );
             return null;
         }
 
@@ -143,7 +147,8 @@ internal static partial class ProcessPlanner
         {
             Require(
                 Path.IsPathFullyQualified(command) || directory is not null,
-                $"command must be an absolute path, or a name to look up in PATH: {command}");
+                $"command must be an absolute path, or a name to look up in PATH: {command}"
+            );
             string path = Path.GetFullPath(command, directory ?? "/");
             Require(!Directory.Exists(path), $"command is a directory: {command}");
             Require(File.Exists(path), $"command not found: {command}");
@@ -179,7 +184,8 @@ internal static partial class ProcessPlanner
         }
 
         throw new TaskControllerException(
-            blocked is null ? $"command not found: {command} (PATH is {options.SearchPath})" : $"command is not executable: {blocked}");
+            blocked is null ? $"command not found: {command} (PATH is {options.SearchPath})" : $"command is not executable: {blocked}"
+        );
     }
 
     private static bool IsExecutable(string path, UserAccount? user)
@@ -200,8 +206,9 @@ internal static partial class ProcessPlanner
         {
             throw new TaskControllerException(
                 $"user {user.Name} cannot access {directory}: no permission for {closed}. Give this permission, or set another user: for the "
-                + "service with 'swarmctl service update SERVICE --user USER', or for all tasks of this node with 'swarmd --process-user USER' "
-                + $"(in C#: {nameof(ProcessExecutorOptions)}.{nameof(ProcessExecutorOptions.DefaultUser)}).");
+                    + "service with 'swarmctl service update SERVICE --user USER', or for all tasks of this node with 'swarmd --process-user USER' "
+                    + $"(in C#: {nameof(ProcessExecutorOptions)}.{nameof(ProcessExecutorOptions.DefaultUser)})."
+            );
         }
     }
 
@@ -211,7 +218,8 @@ internal static partial class ProcessPlanner
         for (string? part = user.Uid == 0 ? null : path; part is not null; part = Path.GetDirectoryName(part))
         {
             FileStatus status = FileStatus.Get(part, followLink: true);
-            UnixFileMode needed = status.User == user.Uid ? UnixFileMode.UserExecute
+            UnixFileMode needed =
+                status.User == user.Uid ? UnixFileMode.UserExecute
                 : user.Groups.Contains(status.Group) ? UnixFileMode.GroupExecute
                 : UnixFileMode.OtherExecute;
             if ((status.Mode & needed) == 0)
@@ -254,4 +262,5 @@ internal sealed record ProcessPlan(
     int StopSignal,
     TimeSpan StopGrace,
     long MemoryLimit,
-    long NanoCpuLimit);
+    long NanoCpuLimit
+);

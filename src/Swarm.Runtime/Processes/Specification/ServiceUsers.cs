@@ -63,9 +63,11 @@ internal sealed class ServiceUsers
     public ServiceUser Reserve(ClusterTask task)
     {
         const int maxAttempts = 1000;
-        UserRange range = _range ?? throw new TaskControllerException(
-            $"the user namespace of this node has no user ids from {s_small.First} to {s_small.First + s_small.Count - 1}. Add them, or set "
-            + "a user for all tasks of this node with 'swarmd --process-user USER'");
+        UserRange range = _range
+            ?? throw new TaskControllerException(
+                $"the user namespace of this node has no user ids from {s_small.First} to {s_small.First + s_small.Count - 1}. Add them, or set "
+                    + "a user for all tasks of this node with 'swarmd --process-user USER'"
+            );
 
         // A task without a service has its own user.
         string service = task.ServiceAnnotations?.Name is { Length: > 0 } name ? name : task.Id;
@@ -104,7 +106,8 @@ internal sealed class ServiceUsers
             {
                 throw new TaskControllerException(
                     "the cluster volumes of the task belong to different users. Set a user that can access all of them: 'swarmctl service update "
-                    + "SERVICE --user USER'");
+                        + "SERVICE --user USER'"
+                );
             }
 
             if (owners is [null])
@@ -141,7 +144,8 @@ internal sealed class ServiceUsers
     private static string ReadMap(string path) => File.Exists(path) ? File.ReadAllText(path) : "0 0 4294967295";
 
     // A new file system contains only this directory.
-    private static bool IsNew(string volume) => FileStatus.Get(volume, followLink: true) is { Kind: FileKind.Directory, User: 0 }
+    private static bool IsNew(string volume) =>
+        FileStatus.Get(volume, followLink: true) is { Kind: FileKind.Directory, User: 0 }
         && Directory.EnumerateFileSystemEntries(volume).All(static path => Path.GetFileName(path) == "lost+found");
 
     private static bool SetOwner(string path, uint user)
@@ -154,8 +158,8 @@ internal sealed class ServiceUsers
         FileStatus.Get(volume, followLink: true).User is var user && _range?.Contains(user) == true ? user : null;
 
     // Another node on this machine may have selected the same id.
-    private bool IsFree(uint id) => _tasks.Values.All(other => other.Id != id)
-        && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOf(id);
+    private bool IsFree(uint id) =>
+        _tasks.Values.All(other => other.Id != id) && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOf(id);
 }
 
 /// <summary>The user of a service.</summary>

@@ -39,8 +39,7 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
             return known is null ? new UserAccount(user, uid, gid, [gid], "/") : known with { Gid = gid, Groups = [gid, .. known.Groups] };
         }
 
-        return known ?? throw new TaskControllerException(
-            $"unknown user: {user}. A uid without an account needs a group: use {user}:GID.");
+        return known ?? throw new TaskControllerException($"unknown user: {user}. A uid without an account needs a group: use {user}:GID.");
     }
 
     public static bool Exists(uint id) => LookUp("", id) is not null;
@@ -90,7 +89,8 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
         }
     }
 
-    private static uint FindGroup(string group) => uint.TryParse(group, NumberStyles.None, CultureInfo.InvariantCulture, out uint gid)
-        ? gid
-        : UserGroup.Find(group) ?? throw new TaskControllerException($"unknown group: {group}");
+    private static uint FindGroup(string group) =>
+        uint.TryParse(group, NumberStyles.None, CultureInfo.InvariantCulture, out uint gid)
+            ? gid
+            : UserGroup.Find(group) ?? throw new TaskControllerException($"unknown group: {group}");
 }

@@ -9,7 +9,11 @@ internal sealed partial class ProcessRun
 {
     /// <summary>Starts a program in the task. The task must be running.</summary>
     public async Task<ITaskExec> StartExecAsync(
-        ClusterTask task, ITaskDependencies dependencies, ExecStart start, CancellationToken cancellationToken)
+        ClusterTask task,
+        ITaskDependencies dependencies,
+        ExecStart start,
+        CancellationToken cancellationToken
+    )
     {
         TaskRecord record = IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} does not run");
         TaskNamespace? network = await dependencies.Networks.CreateNamespaceAsync(task, cancellationToken);
@@ -33,6 +37,8 @@ internal sealed partial class ProcessRun
         var tree = new ProcessTree(_directory.Work, null, _services.Scanner);
         List<ProcessEntry> processes = tree.Find(await _services.Measurements.GetAsync(), record.SupervisorPid);
         return new TaskMeasurement(
-            TimeSpan.FromTicks(processes.Sum(static entry => entry.ProcessorTime.Ticks)), processes.Sum(static entry => entry.MemoryBytes));
+            TimeSpan.FromTicks(processes.Sum(static entry => entry.ProcessorTime.Ticks)),
+            processes.Sum(static entry => entry.MemoryBytes)
+        );
     }
 }

@@ -150,7 +150,11 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     private async Task StartNowAsync(
-        ClusterTask task, ITaskDependencies dependencies, TaskNamespace? network, CancellationToken cancellationToken)
+        ClusterTask task,
+        ITaskDependencies dependencies,
+        TaskNamespace? network,
+        CancellationToken cancellationToken
+    )
     {
         TaskRecord record;
         lock (_lock)
@@ -176,8 +180,11 @@ internal sealed partial class ProcessRun : IDisposable
         }
 
         long begin = _services.Time.GetTimestamp();
-        while (SupervisorReport.Read(_directory.Report).CommandPid is null && !_ended.Task.IsCompleted
-            && _services.Time.GetElapsedTime(begin) < _services.Options.KillTimeout)
+        while (
+            SupervisorReport.Read(_directory.Report).CommandPid is null
+            && !_ended.Task.IsCompleted
+            && _services.Time.GetElapsedTime(begin) < _services.Options.KillTimeout
+        )
         {
             await Task.Delay(ReportDelay, _services.Time, cancellationToken);
         }
@@ -205,7 +212,9 @@ internal sealed partial class ProcessRun : IDisposable
         if (state == RunState.New && await _processes.IsRunningAsync())
         {
             throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary, $"the record of task {TaskId} is damaged. Its processes continue until the task must stop");
+                TaskControllerErrorKind.Temporary,
+                $"the record of task {TaskId} is damaged. Its processes continue until the task must stop"
+            );
         }
 
         if (state is RunState.New or RunState.Prepared or RunState.Removed)
@@ -231,7 +240,9 @@ internal sealed partial class ProcessRun : IDisposable
         throw code switch
         {
             TaskExitException.UnknownExitCode => new TaskExitException(
-                code, "task: the exit code is unknown, because the machine was restarted or the supervisor was killed"),
+                code,
+                "task: the exit code is unknown, because the machine was restarted or the supervisor was killed"
+            ),
             > signalBase => new TaskExitException(code, $"task: non-zero exit ({code}, signal {StopSignal.NameOf(code - signalBase)})"),
             _ => new TaskExitException(code, $"task: non-zero exit ({code}){error}"),
         };
@@ -262,7 +273,8 @@ internal sealed partial class ProcessRun : IDisposable
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"the command of task {TaskId} has ended, but its supervisor {record.SupervisorPid} still runs");
+                $"the command of task {TaskId} has ended, but its supervisor {record.SupervisorPid} still runs"
+            );
         }
     }
 
@@ -313,7 +325,10 @@ internal sealed partial class ProcessRun : IDisposable
         if (_restoreError is { } error)
         {
             throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary, $"cannot read the state of task {TaskId}, which may run: {error.Message}", error);
+                TaskControllerErrorKind.Temporary,
+                $"cannot read the state of task {TaskId}, which may run: {error.Message}",
+                error
+            );
         }
     }
 

@@ -9,15 +9,18 @@ internal sealed record ProcessScan(IReadOnlyList<ProcessEntry> All, ILookup<stri
     public static ProcessScan Create()
     {
         List<ProcessEntry> all = ProcessTable.ReadAll();
-        return new ProcessScan(all, all
-            .Where(static entry => !entry.IsDead)
-            .Select(static entry => (entry.Pid, Marker: MarkerOf(entry.Pid)))
-            .Where(static entry => entry.Marker is not null)
-            .ToLookup(static entry => entry.Marker!, static entry => entry.Pid));
+        return new ProcessScan(
+            all,
+            all.Where(static entry => !entry.IsDead)
+                .Select(static entry => (entry.Pid, Marker: MarkerOf(entry.Pid)))
+                .Where(static entry => entry.Marker is not null)
+                .ToLookup(static entry => entry.Marker!, static entry => entry.Pid)
+        );
     }
 
     // A process may clear its environment. Then the files of its output identify its task.
-    private static string? MarkerOf(int pid) => ProcessTable.ReadVariable(pid, ProcessPlanner.TaskDirectoryVariable)
+    private static string? MarkerOf(int pid) =>
+        ProcessTable.ReadVariable(pid, ProcessPlanner.TaskDirectoryVariable)
         ?? (ProcessTable.ReadDescriptor(pid, 1) is { } stdout ? TaskDirectory.WorkByOutput(stdout) : null)
         ?? (ProcessTable.ReadDescriptor(pid, 2) is { } stderr ? TaskDirectory.WorkByOutput(stderr) : null);
 }

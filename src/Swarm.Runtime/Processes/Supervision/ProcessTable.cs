@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text;
-using Swarm.Unix;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -56,10 +56,13 @@ internal static class ProcessTable
             int.Parse(fields[ParentField], CultureInfo.InvariantCulture),
             int.Parse(fields[SessionField], CultureInfo.InvariantCulture),
             fields[StateField] is "Z" or "X",
-            ulong.Parse(fields[StartTimeField], CultureInfo.InvariantCulture))
+            ulong.Parse(fields[StartTimeField], CultureInfo.InvariantCulture)
+        )
         {
             ProcessorTime = TimeSpan.FromSeconds(
-                fields.Skip(FirstTimeField).Take(TimeFields).Sum(static f => long.Parse(f, CultureInfo.InvariantCulture)) / (double)TicksPerSecond),
+                fields.Skip(FirstTimeField).Take(TimeFields).Sum(static f => long.Parse(f, CultureInfo.InvariantCulture))
+                    / (double)TicksPerSecond
+            ),
             MemoryBytes = long.Parse(fields[MemoryField], CultureInfo.InvariantCulture) * Environment.SystemPageSize,
         };
     }
@@ -70,8 +73,10 @@ internal static class ProcessTable
         var all = new List<ProcessEntry>();
         foreach (string path in Directory.EnumerateDirectories("/proc"))
         {
-            if (int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid)
-                && Read(pid) is { } entry)
+            if (
+                int.TryParse(Path.GetFileName(path.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out int pid)
+                && Read(pid) is { } entry
+            )
             {
                 all.Add(entry);
             }
@@ -85,9 +90,12 @@ internal static class ProcessTable
     public static bool HasProcessOf(uint user)
     {
         string line = string.Create(CultureInfo.InvariantCulture, $"\nUid:\t{user}\t");
-        return ReadAll().Any(entry => !entry.IsDead
-            && TryRead($"/proc/{entry.Pid.ToString(CultureInfo.InvariantCulture)}/status") is { } status
-            && Encoding.Latin1.GetString(status).Contains(line, StringComparison.Ordinal));
+        return ReadAll()
+            .Any(entry =>
+                !entry.IsDead
+                && TryRead($"/proc/{entry.Pid.ToString(CultureInfo.InvariantCulture)}/status") is { } status
+                && Encoding.Latin1.GetString(status).Contains(line, StringComparison.Ordinal)
+            );
     }
 
     /// <summary>
@@ -138,7 +146,8 @@ internal static class ProcessTable
     {
         // The comparison comes after opening, because only then the descriptor identifies the compared process.
         using SafeFileHandle? pidFd = ProcessWatcher.OpenProcess(process.Pid);
-        return pidFd is not null && Read(process.Pid)?.StartTime == process.StartTime
+        return pidFd is not null
+            && Read(process.Pid)?.StartTime == process.StartTime
             && LibC.syscall(Linux.SYS_pidfd_send_signal, pidFd, signal, 0, 0) == 0;
     }
 

@@ -74,7 +74,8 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
             {
                 throw new TaskControllerException(
                     TaskControllerErrorKind.Temporary,
-                    $"processes still run after they were killed: {string.Join(' ', living.Select(static process => process.Pid))}");
+                    $"processes still run after they were killed: {string.Join(' ', living.Select(static process => process.Pid))}"
+                );
             }
 
             await Task.Delay(pause, time, cancellationToken);
@@ -99,7 +100,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
 
     private static void AddDescendants(IReadOnlyList<ProcessEntry> all, HashSet<int> members)
     {
-        for (bool more = members.Count > 0; more;)
+        for (bool more = members.Count > 0; more; )
         {
             more = false;
             foreach (ProcessEntry entry in all)

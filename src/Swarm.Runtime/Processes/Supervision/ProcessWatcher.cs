@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
-using Swarm.Unix;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -42,7 +42,8 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         }
 
         // The kernel reports the id of a thread as EINVAL, and since Linux 6.15 as ENOENT.
-        return Marshal.GetLastPInvokeError() is Linux.ESRCH or Linux.ENOENT or Linux.EINVAL ? null
+        return Marshal.GetLastPInvokeError() is Linux.ESRCH or Linux.ENOENT or Linux.EINVAL
+            ? null
             : throw LibC.Failure($"cannot watch process {pid}. Linux 5.3 or later is required");
     }
 

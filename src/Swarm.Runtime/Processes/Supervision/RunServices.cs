@@ -13,7 +13,8 @@ internal sealed record RunServices(
     ProcessWatcher Watcher,
     ProcessScanner Scanner,
     TimeProvider Time,
-    ILogger Logger)
+    ILogger Logger
+)
 {
     public RecentScan Measurements { get; } = new(Scanner, Time);
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Unix;
-
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api.Objects;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -21,8 +20,14 @@ internal static class SupervisorLauncher
     /// <param name="onStarted">Called before the command starts, with the new record and a descriptor of the supervisor.</param>
     /// <exception cref="IOException">The start failed. No process runs.</exception>
     public static void Launch(
-        ClusterTask task, ProcessPlan plan, TaskRecord record, TaskDirectory directory, ProcessExecutorOptions options,
-        TaskNamespace? network, Action<TaskRecord, SafeFileHandle> onStarted)
+        ClusterTask task,
+        ProcessPlan plan,
+        TaskRecord record,
+        TaskDirectory directory,
+        ProcessExecutorOptions options,
+        TaskNamespace? network,
+        Action<TaskRecord, SafeFileHandle> onStarted
+    )
     {
         using SafeFileHandle report = SupervisorReport.Create(directory.Report);
         using SafeFileHandle stdout = LibC.Open(directory.RawStdout, AppendTo, LibC.OwnerOnly);
@@ -35,21 +40,27 @@ internal static class SupervisorLauncher
         }
 
         // The state directory can be in a directory that only root can enter. Then the task gets its own directory as a descriptor.
-        using SafeFileHandle? work = plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
-            ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
-            : null;
+        using SafeFileHandle? work =
+            plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User)
+                ? LibC.Open(directory.Work, Linux.O_RDONLY | ProcessorConstants.Current.O_DIRECTORY)
+                : null;
         (int, int)[] ownDirectory = work is null ? [] : [(Number(work), SupervisorScript.WorkDescriptor)];
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
-        using SafeFileHandle goRead = read, goWrite = write;
+        using SafeFileHandle goRead = read,
+            goWrite = write;
         int pid = Spawner.Start(
             SupervisorScript.Arguments(plan.WorkingDirectory ?? (work is null ? directory.Work : SupervisorScript.WorkByDescriptor), plan),
             TaskEnvironment.Make(task, plan, directory, hasRelativePaths: work is not null, record.DependencyDirectory, options),
             [
-                (Number(goRead), 0), (Number(stdout), 1), (Number(stderr), 2), (Number(report), SupervisorScript.ReportDescriptor),
+                (Number(goRead), 0),
+                (Number(stdout), 1),
+                (Number(stderr), 2),
+                (Number(report), SupervisorScript.ReportDescriptor),
                 .. ownDirectory,
             ],
             plan.User,
-            network);
+            network
+        );
         try
         {
             Register(plan, record, directory, pid, onStarted);
@@ -68,7 +79,12 @@ internal static class SupervisorLauncher
     }
 
     private static void Register(
-        ProcessPlan plan, TaskRecord record, TaskDirectory directory, int pid, Action<TaskRecord, SafeFileHandle> onStarted)
+        ProcessPlan plan,
+        TaskRecord record,
+        TaskDirectory directory,
+        int pid,
+        Action<TaskRecord, SafeFileHandle> onStarted
+    )
     {
         if (record.Cgroup is { } cgroup)
         {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text;
-using Swarm.Unix;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -59,5 +59,7 @@ internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
 
     private static int? Number(string line, string prefix) =>
         line.StartsWith(prefix, StringComparison.Ordinal)
-        && int.TryParse(line.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : null;
+        && int.TryParse(line.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            ? number
+            : null;
 }

@@ -38,8 +38,11 @@ internal sealed class TaskCgroup(string path)
             // The directory is not writable. This is an error only if the option is set.
         }
 
-        return options.CgroupDirectory is null ? null : throw new ArgumentException(
-            $"{nameof(ProcessExecutorOptions)}.{nameof(options.CgroupDirectory)} {directory} is not in a writable cgroup v2 hierarchy.");
+        return options.CgroupDirectory is null
+            ? null
+            : throw new ArgumentException(
+                $"{nameof(ProcessExecutorOptions)}.{nameof(options.CgroupDirectory)} {directory} is not in a writable cgroup v2 hierarchy."
+            );
     }
 
     /// <summary>Checks that this node supports the limits of a task.</summary>
@@ -54,7 +57,8 @@ internal sealed class TaskCgroup(string path)
             if (desired && (baseDirectory is null || !Enable(baseDirectory, controller)))
             {
                 throw new TaskControllerException(
-                    $"this node does not support a {controller} limit: it has no writable cgroup v2 with the {controller} controller");
+                    $"this node does not support a {controller} limit: it has no writable cgroup v2 with the {controller} controller"
+                );
             }
         }
     }
@@ -84,7 +88,9 @@ internal sealed class TaskCgroup(string path)
     public TaskMeasurement? Measure() =>
         _cgroup.GetNumber("cpu.stat", "usage_usec") is { } microseconds && _cgroup.GetNumber("memory.current") is { } memory
             ? new TaskMeasurement(
-                TimeSpan.FromMicroseconds(microseconds), Math.Max(0, memory - (_cgroup.GetNumber("memory.stat", "inactive_file") ?? 0)))
+                TimeSpan.FromMicroseconds(microseconds),
+                Math.Max(0, memory - (_cgroup.GetNumber("memory.stat", "inactive_file") ?? 0))
+            )
             : null;
 
     /// <summary>

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Unix;
+
 namespace Swarm.Runtime.Process;
 
 /// <summary>The paths of one task in the state directory of the executor.</summary>
 internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 {
     // The directory belongs to the agent. Other users can only enter it to reach "work" and "run".
-    public const UnixFileMode PassThrough = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
-        | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+    public const UnixFileMode PassThrough =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 

@@ -12,7 +12,13 @@ namespace Swarm.Runtime.Process;
 internal static class TaskEnvironment
 {
     public static List<string> Make(
-        ClusterTask task, ProcessPlan plan, TaskDirectory directory, bool hasRelativePaths, string dependencyDirectory, ProcessExecutorOptions options)
+        ClusterTask task,
+        ProcessPlan plan,
+        TaskDirectory directory,
+        bool hasRelativePaths,
+        string dependencyDirectory,
+        ProcessExecutorOptions options
+    )
     {
         var variables = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["PATH"] = options.SearchPath };
         foreach (string name in options.PassedVariables)
@@ -56,18 +62,24 @@ internal static class VolumeVariables
     /// <param name="task">The task, with the volumes that the managers selected.</param>
     /// <param name="dependencies">The volumes of this node.</param>
     /// <exception cref="TaskControllerException">Temporary: a volume is not available yet.</exception>
-    public static IEnumerable<string> Of(ClusterTask task, ITaskDependencies dependencies) => task.GetVolumes().Select(volume =>
-    {
-        string path = dependencies.GetVolumePath(volume.Id) ?? throw new TaskControllerException(
-            TaskControllerErrorKind.Temporary, $"cluster volume {volume.Source} is not available on this node yet");
-        return $"{Prefix}{NameOf(volume)}={path}";
-    });
+    public static IEnumerable<string> Of(ClusterTask task, ITaskDependencies dependencies) =>
+        task.GetVolumes()
+            .Select(volume =>
+            {
+                string path = dependencies.GetVolumePath(volume.Id)
+                    ?? throw new TaskControllerException(
+                        TaskControllerErrorKind.Temporary,
+                        $"cluster volume {volume.Source} is not available on this node yet"
+                    );
+                return $"{Prefix}{NameOf(volume)}={path}";
+            });
 
     // A volume of a group has the name of the group, because the task does not know which volume it gets.
     private static string NameOf(VolumeAttachment volume)
     {
         string source = volume.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal)
-            ? volume.Source[TaskVolumes.GroupPrefix.Length..] : volume.Source;
+            ? volume.Source[TaskVolumes.GroupPrefix.Length..]
+            : volume.Source;
         return string.Concat(source.Select(static c => char.IsAsciiLetterOrDigit(c) ? char.ToUpperInvariant(c) : '_'));
     }
 }

@@ -19,9 +19,11 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
                 string[] volumes = [.. task.GetVolumes().Select(volume => dependencies.GetVolumePath(volume.Id)).OfType<string>()];
 
                 // The storage of a volume may not respond. This must not delay other work of the agent, and the task can still be stopped.
-                user = volumes.Length == 0 ? services.Users.Reserve(task)
-                    : await Task.Run(() => services.Users.Reserve(task, volumes, cancellationToken), cancellationToken)
-                        .WaitAsync(cancellationToken);
+                user =
+                    volumes.Length == 0
+                        ? services.Users.Reserve(task)
+                        : await Task.Run(() => services.Users.Reserve(task, volumes, cancellationToken), cancellationToken)
+                            .WaitAsync(cancellationToken);
             }
 
             return await RunAsync(task, dependencies, user, cancellationToken);
@@ -34,10 +36,13 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
     }
 
     private async Task<TaskRecord> RunAsync(
-        ClusterTask task, ITaskDependencies dependencies, ServiceUser? user, CancellationToken cancellationToken)
+        ClusterTask task,
+        ITaskDependencies dependencies,
+        ServiceUser? user,
+        CancellationToken cancellationToken
+    )
     {
-        ProcessPlan plan = ProcessPlanner.Plan(
-            task, services.Options, user is null ? null : UserAccount.OfService(user.Id, directory));
+        ProcessPlan plan = ProcessPlanner.Plan(task, services.Options, user is null ? null : UserAccount.OfService(user.Id, directory));
         TaskCgroup.CheckLimits(services.CgroupBase, plan);
         var record = new TaskRecord
         {

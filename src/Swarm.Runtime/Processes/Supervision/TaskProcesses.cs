@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
-using Swarm.Unix;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
@@ -18,8 +18,10 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
 
         // The comparison comes after opening, because only then the descriptor identifies the compared process.
         SafeFileHandle? handle = ProcessWatcher.OpenProcess(record.SupervisorPid);
-        if (handle is not null
-            && (ProcessTable.Read(record.SupervisorPid) is not { IsDead: false } found || found.StartTime != record.SupervisorStartTime))
+        if (
+            handle is not null
+            && (ProcessTable.Read(record.SupervisorPid) is not { IsDead: false } found || found.StartTime != record.SupervisorStartTime)
+        )
         {
             handle.Dispose();
             return null;
@@ -47,8 +49,12 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="TaskControllerException">Temporary error: some processes do not end.</exception>
     public Task KillAsync(TaskRecord? record, int supervisor, CancellationToken cancellationToken) =>
-        new ProcessTree(directory.Work, Cgroup(record), services.Scanner)
-            .KillAsync(supervisor, services.Options.KillTimeout, services.Time, cancellationToken);
+        new ProcessTree(directory.Work, Cgroup(record), services.Scanner).KillAsync(
+            supervisor,
+            services.Options.KillTimeout,
+            services.Time,
+            cancellationToken
+        );
 
     /// <summary>Repeats <see cref="KillAsync"/> until it succeeds.</summary>
     public async Task KillWithRetriesAsync(TaskRecord record, int supervisor, TimeSpan pause, CancellationToken cancellationToken)

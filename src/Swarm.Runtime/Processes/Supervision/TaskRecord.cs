@@ -35,7 +35,8 @@ internal sealed record TaskRecord
     public ulong SupervisorStartTime { get; init; }
 
     /// <summary>Gets the user of the task's service. Null if the task has another user.</summary>
-    public UserAccount? FindServiceUser(TaskDirectory directory) => ServiceUser is null ? null : UserAccount.OfService(ServiceUser.Id, directory);
+    public UserAccount? FindServiceUser(TaskDirectory directory) =>
+        ServiceUser is null ? null : UserAccount.OfService(ServiceUser.Id, directory);
 
     /// <summary>Reads a record. Returns null if there is none.</summary>
     /// <exception cref="IOException">The record cannot be read.</exception>
@@ -45,8 +46,9 @@ internal sealed record TaskRecord
         try
         {
             TaskRecord? record = JsonSerializer.Deserialize(File.ReadAllBytes(path), TaskRecordJson.Default.TaskRecord);
-            return record is { Format: CurrentFormat } ? record : throw new InvalidDataException(
-                $"{path} has a format that this version does not support");
+            return record is { Format: CurrentFormat }
+                ? record
+                : throw new InvalidDataException($"{path} has a format that this version does not support");
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -62,10 +64,17 @@ internal sealed record TaskRecord
     public void Save(string path)
     {
         string temporary = path + ".tmp";
-        using (var file = new FileStream(temporary, new FileStreamOptions
-        {
-            Mode = FileMode.Create, Access = FileAccess.Write, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
-        }))
+        using (
+            var file = new FileStream(
+                temporary,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.Create,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite,
+                }
+            )
+        )
         {
             JsonSerializer.Serialize(file, this, TaskRecordJson.Default.TaskRecord);
             file.Flush(flushToDisk: true);

@@ -24,17 +24,18 @@ internal readonly record struct CallEnd(CallEndKind Kind, Exception? Error = nul
 
     public override string ToString() => Error is null ? Kind.ToString() : $"{Kind} ({Error.GetType().Name}: {Error.Message})";
 
-    private static CallEndKind KindOf(Exception error) => error switch
-    {
-        OperationCanceledException => CallEndKind.Cancelled,
-        TaskExitException => CallEndKind.Exited,
-        TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared } => CallEndKind.AlreadyPrepared,
-        TaskControllerException { Kind: TaskControllerErrorKind.AlreadyStarted } => CallEndKind.AlreadyStarted,
-        TaskControllerException { Kind: TaskControllerErrorKind.Closed } => CallEndKind.Closed,
-        TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => CallEndKind.Temporary,
-        TaskControllerException or SwarmException => CallEndKind.Fatal,
-        _ => CallEndKind.Unexpected,
-    };
+    private static CallEndKind KindOf(Exception error) =>
+        error switch
+        {
+            OperationCanceledException => CallEndKind.Cancelled,
+            TaskExitException => CallEndKind.Exited,
+            TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared } => CallEndKind.AlreadyPrepared,
+            TaskControllerException { Kind: TaskControllerErrorKind.AlreadyStarted } => CallEndKind.AlreadyStarted,
+            TaskControllerException { Kind: TaskControllerErrorKind.Closed } => CallEndKind.Closed,
+            TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => CallEndKind.Temporary,
+            TaskControllerException or SwarmException => CallEndKind.Fatal,
+            _ => CallEndKind.Unexpected,
+        };
 }
 
 /// <summary>The kinds of results of a call.</summary>

@@ -58,8 +58,17 @@ internal sealed class CaseContext
     // The endpoint that a manager creates if the service publishes a port on the task's own node, on any free port.
     private static Endpoint Published(uint port)
     {
-        var published = new PortConfig { Name = "conformance", TargetPort = port, PublishMode = PortConfig.Types.PublishMode.Host };
-        return new Endpoint { Spec = new EndpointSpec { Ports = { published } }, Ports = { published } };
+        var published = new PortConfig
+        {
+            Name = "conformance",
+            TargetPort = port,
+            PublishMode = PortConfig.Types.PublishMode.Host,
+        };
+        return new Endpoint
+        {
+            Spec = new EndpointSpec { Ports = { published } },
+            Ports = { published },
+        };
     }
 
     public async Task<TestedTask> StartNewTaskAsync(ConformanceWork? work = null)

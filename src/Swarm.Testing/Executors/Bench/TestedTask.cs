@@ -26,23 +26,24 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         bench.CallAsync(call, token => Begin(call, token), cancel);
 
     /// <summary>Starts a call by its name, for example "start".</summary>
-    public Task Begin(string call, CancellationToken cancel) => CaseContext.Begin(
-        call switch
-        {
-            "update" => token => Controller.UpdateAsync(Task, token),
-            "prepare" => token => Controller.PrepareAsync(token),
-            "start" => token => Controller.StartAsync(token),
-            "wait" => token => Controller.WaitAsync(token),
-            "shutdown" => token => Controller.ShutdownAsync(token),
-            "terminate" => token => Controller.TerminateAsync(token),
-            "remove" => token => Controller.RemoveAsync(token),
-            "close" => _ => Controller.DisposeAsync().AsTask(),
-            _ => throw new ArgumentException($"There is no call named {call}.", nameof(call)),
-        },
-        cancel);
+    public Task Begin(string call, CancellationToken cancel) =>
+        CaseContext.Begin(
+            call switch
+            {
+                "update" => token => Controller.UpdateAsync(Task, token),
+                "prepare" => token => Controller.PrepareAsync(token),
+                "start" => token => Controller.StartAsync(token),
+                "wait" => token => Controller.WaitAsync(token),
+                "shutdown" => token => Controller.ShutdownAsync(token),
+                "terminate" => token => Controller.TerminateAsync(token),
+                "remove" => token => Controller.RemoveAsync(token),
+                "close" => _ => Controller.DisposeAsync().AsTask(),
+                _ => throw new ArgumentException($"There is no call named {call}.", nameof(call)),
+            },
+            cancel
+        );
 
-    public async Task ExpectAsync(string call, CallEndKind allowed) =>
-        CaseContext.Require(await CallAsync(call), allowed, call);
+    public async Task ExpectAsync(string call, CallEndKind allowed) => CaseContext.Require(await CallAsync(call), allowed, call);
 
     public Task PrepareAsync() => ExpectAsync("prepare", CallEndKind.Succeeded);
 
@@ -61,7 +62,10 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     {
         CallEnd end = await CallAsync("wait");
         CaseContext.Require(
-            end, code == 0 ? CallEndKind.Succeeded : CallEndKind.Exited, $"the wait for work that ends with exit code {code}");
+            end,
+            code == 0 ? CallEndKind.Succeeded : CallEndKind.Exited,
+            $"the wait for work that ends with exit code {code}"
+        );
         if (end.Error is TaskExitException exit && bench.Has(ConformanceFeatures.Exits))
         {
             CaseContext.Require(exit.ExitCode == code, $"the work ended with exit code {code}, but the wait reported {exit.ExitCode}");
@@ -71,9 +75,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     public async Task<WorkObservation> ObserveAsync() => await bench.Target.ObserveAsync(Task, bench.Cancellation);
 
     /// <summary>Checks that the work runs exactly once. It may start a little later, but never twice.</summary>
-    public Task ExpectRunningAsync() => bench.EventuallyAsync(
-        "the work runs",
-        async () =>
+    public Task ExpectRunningAsync() => bench.EventuallyAsync("the work runs", async () =>
         {
             WorkObservation seen = await ObserveAsync();
             ExpectOneStart(seen);
@@ -157,8 +159,11 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         await CloseAsync();
     }
 
-    private static void ExpectOneStart(WorkObservation seen) => CaseContext.Require(
-        seen.Running <= 1 && seen.Starts is null or <= 1, $"the work was started {seen.Starts} times, and {seen.Running} instances run");
+    private static void ExpectOneStart(WorkObservation seen) =>
+        CaseContext.Require(
+            seen.Running <= 1 && seen.Starts is null or <= 1,
+            $"the work was started {seen.Starts} times, and {seen.Running} instances run"
+        );
 }
 
 /// <summary>A wait call for running work.</summary>

@@ -18,14 +18,21 @@ internal static class CancellationCases
             cases.Add(
                 $"Cancel_{char.ToUpperInvariant(call[0])}{call[1..]}_TaskCanContinue",
                 $"A cancelled {call} ends, and the next calls continue. The work is started at most once.",
-                bench => AtEveryMomentAsync(bench, call));
+                bench => AtEveryMomentAsync(bench, call)
+            );
         }
 
         cases.Add(
-            "Cancel_Wait_WorkContinues", "A cancelled wait ends as cancelled. The work continues, and a new wait is possible.", WaitAsync);
+            "Cancel_Wait_WorkContinues",
+            "A cancelled wait ends as cancelled. The work continues, and a new wait is possible.",
+            WaitAsync
+        );
         cases.Add(
-            ConformanceFeatures.Kill, "Cancel_ShutdownWhileWorkIgnoresStop_EndsImmediately",
-            "A cancelled shutdown does not wait for the grace period. Terminate then ends the work.", IgnoringStopAsync);
+            ConformanceFeatures.Kill,
+            "Cancel_ShutdownWhileWorkIgnoresStop_EndsImmediately",
+            "A cancelled shutdown does not wait for the grace period. Terminate then ends the work.",
+            IgnoringStopAsync
+        );
     }
 
     private static async Task AtEveryMomentAsync(CaseContext bench, string call)
@@ -66,7 +73,10 @@ internal static class CancellationCases
         using var cancelled = new CancellationTokenSource();
         cancelled.Cancel();
         CaseContext.Require(
-            await subject.CallAsync("wait", cancelled.Token), CallEndKind.Cancelled, "the wait that was cancelled before it started");
+            await subject.CallAsync("wait", cancelled.Token),
+            CallEndKind.Cancelled,
+            "the wait that was cancelled before it started"
+        );
         for (int times = 0; times < 3; times++)
         {
             var wait = PendingWait.Begin(bench, subject);

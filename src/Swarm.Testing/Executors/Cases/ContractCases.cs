@@ -15,11 +15,14 @@ internal static class ContractCases
         cases.Add(
             "Describe_ContainsRuntimeName",
             "The description lists the runtime name as a plugin of type Runtime. Each call returns a new object.",
-            DescribeAsync);
+            DescribeAsync
+        );
         cases.Add(
-            ConformanceFeatures.Resources, "Describe_ContainsResources",
+            ConformanceFeatures.Resources,
+            "Describe_ContainsResources",
             "The description contains the number of CPUs and the amount of memory.",
-            ResourcesAsync);
+            ResourcesAsync
+        );
         cases.Add("CanRun_OtherRuntime_IsFalse", "CanRun and CreateController reject a task of another runtime.", ForeignAsync);
         cases.Add("CreateController_HasNoSideEffects", "The creation of a controller has no side effects.", CreateAsync);
         cases.Add(Always, "Configure_IsAccepted", "Changes of the node and its keys are accepted at any time.", ConfigureAsync);
@@ -36,7 +39,9 @@ internal static class ContractCases
         first.Engine!.Plugins.Clear();
         NodeDescription second = await GetDescriptionAsync(bench);
         CaseContext.Require(
-            second.Hostname != first.Hostname && second.Engine?.Plugins.Count > 0, "a change to one description also changes the next one");
+            second.Hostname != first.Hostname && second.Engine?.Plugins.Count > 0,
+            "a change to one description also changes the next one"
+        );
     }
 
     private static async Task ResourcesAsync(CaseContext bench)
@@ -61,7 +66,8 @@ internal static class ContractCases
         });
         CaseContext.Require(
             end.Error is SwarmException { Code: SwarmErrorCode.InvalidArgument },
-            $"CreateController for a task of another runtime ended with {end}, but expected a SwarmException InvalidArgument");
+            $"CreateController for a task of another runtime ended with {end}, but expected a SwarmException InvalidArgument"
+        );
         CaseContext.Require(bench.Executor.CanRun(bench.NewTask().Task), "CanRun is false for a task of the executor's own runtime");
     }
 
@@ -77,12 +83,19 @@ internal static class ContractCases
     private static async Task ConfigureAsync(CaseContext bench)
     {
         TestedTask subject = await bench.StartNewTaskAsync();
-        var node = new Node { Id = bench.Target.NodeId, Spec = new NodeSpec { Annotations = new Annotations { Labels = { ["a"] = "b" } } } };
+        var node = new Node
+        {
+            Id = bench.Target.NodeId,
+            Spec = new NodeSpec { Annotations = new Annotations { Labels = { ["a"] = "b" } } },
+        };
         EncryptionKey[] keys = [new EncryptionKey { Subsystem = NetworkKeySubsystems.Gossip, LamportTime = 1 }];
         for (int times = 0; times < 2; times++)
         {
             await bench.ExpectSuccessAsync("ConfigureAsync", bench.Executor.ConfigureAsync(node, bench.Cancellation));
-            await bench.ExpectSuccessAsync("SetNetworkBootstrapKeysAsync", bench.Executor.SetNetworkBootstrapKeysAsync(keys, bench.Cancellation));
+            await bench.ExpectSuccessAsync(
+                "SetNetworkBootstrapKeysAsync",
+                bench.Executor.SetNetworkBootstrapKeysAsync(keys, bench.Cancellation)
+            );
         }
 
         await subject.ExpectRunningAsync();

@@ -13,30 +13,45 @@ internal static class CrashCases
         foreach (string call in new[] { "prepare", "start", "shutdown", "terminate", "remove" })
         {
             cases.Add(
-                Adoption, $"Crash_During{char.ToUpperInvariant(call[0])}{call[1..]}_TaskContinues",
+                Adoption,
+                $"Crash_During{char.ToUpperInvariant(call[0])}{call[1..]}_TaskContinues",
                 $"If the agent crashes during {call}, the next agent continues the task. The work is started at most once.",
-                bench => DuringAsync(bench, call));
+                bench => DuringAsync(bench, call)
+            );
         }
 
         cases.Add(
-            Adoption, "Crash_Repeated_WorkContinues", "After any number of agent crashes, the work still runs and exists only once.",
-            AgainAsync);
+            Adoption,
+            "Crash_Repeated_WorkContinues",
+            "After any number of agent crashes, the work still runs and exists only once.",
+            AgainAsync
+        );
         cases.Add(
-            Exits, "Crash_WorkEndedMeanwhile_ExitCodeIsKnown", "If work ends while no agent runs, its exit code is still reported.",
-            bench => MeanwhileAsync(bench, waitsFirst: false));
+            Exits,
+            "Crash_WorkEndedMeanwhile_ExitCodeIsKnown",
+            "If work ends while no agent runs, its exit code is still reported.",
+            bench => MeanwhileAsync(bench, waitsFirst: false)
+        );
         cases.Add(
-            Exits, "Crash_AfterTheEnd_ExitCodeIsKnown", "If work ended before the agent crashed, its exit code is still reported.",
-            bench => MeanwhileAsync(bench, waitsFirst: true));
+            Exits,
+            "Crash_AfterTheEnd_ExitCodeIsKnown",
+            "If work ended before the agent crashed, its exit code is still reported.",
+            bench => MeanwhileAsync(bench, waitsFirst: true)
+        );
         if ((cases.Features & Adoption) == 0)
         {
             cases.Add(
                 "Crash_WorkIsLost_IsNotReportedAsSuccess",
-                "If running work ended with the agent, the wait of the next agent fails. Otherwise the task would be COMPLETE.", LostAsync);
+                "If running work ended with the agent, the wait of the next agent fails. Otherwise the task would be COMPLETE.",
+                LostAsync
+            );
         }
 
         cases.Add(
-            "Reconcile_UnknownTasks_AreEndedAndRemoved", "Work of unknown tasks is ended and removed. Work of known tasks continues.",
-            ReconcileAsync);
+            "Reconcile_UnknownTasks_AreEndedAndRemoved",
+            "Work of unknown tasks is ended and removed. Work of known tasks continues.",
+            ReconcileAsync
+        );
     }
 
     private static async Task DuringAsync(CaseContext bench, string call)
@@ -116,7 +131,8 @@ internal static class CrashCases
         await bench.CrashAsync();
         CaseContext.Require(
             (await subject.ObserveAsync()).Running == 0,
-            "the work still runs after the crash. End it in DetachAsync, or add ConformanceFeatures.Adoption to the target");
+            "the work still runs after the crash. End it in DetachAsync, or add ConformanceFeatures.Adoption to the target"
+        );
         await subject.ExpectAsync("wait", CallEndKind.Exited | CallEndKind.Fatal);
     }
 

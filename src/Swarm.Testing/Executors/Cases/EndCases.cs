@@ -16,31 +16,44 @@ internal static class EndCases
         foreach (int code in new[] { 0, 1, 7, 255 })
         {
             cases.Add(
-                code <= 1 ? ConformanceFeatures.Ends : Exits, $"Exit_{code}_IsReported",
+                code <= 1 ? ConformanceFeatures.Ends : Exits,
+                $"Exit_{code}_IsReported",
                 $"If work ends with exit code {code}, each wait reports this code. The work is not started again.",
-                bench => ExitAsync(bench, code));
+                bench => ExitAsync(bench, code)
+            );
         }
 
-        cases.Add(
-            ConformanceFeatures.Ends, "Exit_WhileWaiting_EndsTheWait", "A pending wait ends when the work ends.",
-            async bench => await ExitAsync(bench, 1, waitFirst: true));
+        cases.Add(ConformanceFeatures.Ends, "Exit_WhileWaiting_EndsTheWait", "A pending wait ends when the work ends.", async bench =>
+            await ExitAsync(bench, 1, waitFirst: true)
+        );
         cases.Add("Wait_WhileWorkRuns_StaysPending", "A wait does not end while the work runs.", PendingAsync);
         cases.Add(
             "Prepare_InvalidTask_FailsPermanently",
-            "Prepare rejects a task that cannot run. The error has one line and contains the reason.", ImpossibleAsync);
+            "Prepare rejects a task that cannot run. The error has one line and contains the reason.",
+            ImpossibleAsync
+        );
         cases.Add("Tasks_InParallel_AreIndependent", "Stopping one task does not stop other tasks.", SideBySideAsync);
         cases.Add(
-            ConformanceFeatures.Kill, "Shutdown_WorkIgnoresStop_IsKilledAfterGracePeriod",
-            "Work that ignores the stop request is killed after the grace period.", ShutdownIgnoringStopAsync);
+            ConformanceFeatures.Kill,
+            "Shutdown_WorkIgnoresStop_IsKilledAfterGracePeriod",
+            "Work that ignores the stop request is killed after the grace period.",
+            ShutdownIgnoringStopAsync
+        );
         cases.Add(
-            ConformanceFeatures.Kill, "Terminate_WorkIgnoresStop_IsKilledImmediately", "Terminate does not wait for the grace period.",
-            bench => ForceAsync(bench, "terminate"));
+            ConformanceFeatures.Kill,
+            "Terminate_WorkIgnoresStop_IsKilledImmediately",
+            "Terminate does not wait for the grace period.",
+            bench => ForceAsync(bench, "terminate")
+        );
+        cases.Add(ConformanceFeatures.Kill, "Remove_WorkIgnoresStop_IsKilledImmediately", "Remove ends work that still runs.", bench =>
+            ForceAsync(bench, "remove")
+        );
         cases.Add(
-            ConformanceFeatures.Kill, "Remove_WorkIgnoresStop_IsKilledImmediately", "Remove ends work that still runs.",
-            bench => ForceAsync(bench, "remove"));
-        cases.Add(
-            ConformanceFeatures.Limits, "Limit_MoreMemoryThanAllowed_EndsTheWork",
-            "Work that exceeds its memory limit ends with an exit code other than 0.", LimitAsync);
+            ConformanceFeatures.Limits,
+            "Limit_MoreMemoryThanAllowed_EndsTheWork",
+            "Work that exceeds its memory limit ends with an exit code other than 0.",
+            LimitAsync
+        );
     }
 
     private static async Task ExitAsync(CaseContext bench, int code, bool waitFirst = false)
@@ -50,7 +63,9 @@ internal static class EndCases
         await subject.StartAsync();
         if (!waitFirst)
         {
-            await bench.EventuallyAsync("the work has ended", async () => (await subject.ObserveAsync()) is { Running: 0, Starts: null or 1 });
+            await bench.EventuallyAsync("the work has ended", async () =>
+                (await subject.ObserveAsync()) is { Running: 0, Starts: null or 1 }
+            );
         }
 
         await subject.ExpectExitAsync(code);
@@ -69,7 +84,10 @@ internal static class EndCases
         if (bench.Has(Exits) && subject.Controller is IContainerStatusSource source)
         {
             ContainerStatus? status = await source.GetContainerStatusAsync(bench.Cancellation);
-            CaseContext.Require(status?.ExitCode == code, $"the container status contains exit code {status?.ExitCode}, but expected {code}");
+            CaseContext.Require(
+                status?.ExitCode == code,
+                $"the container status contains exit code {status?.ExitCode}, but expected {code}"
+            );
         }
     }
 
@@ -96,7 +114,8 @@ internal static class EndCases
             string message = end.Error!.Message;
             CaseContext.Require(
                 message.Trim().Length > 0 && !message.Contains('\n', StringComparison.Ordinal),
-                $"the error is empty or has several lines: '{message}'");
+                $"the error is empty or has several lines: '{message}'"
+            );
         }
 
         await subject.ShutdownAsync();
@@ -134,7 +153,8 @@ internal static class EndCases
         // Timers may fire a little early.
         CaseContext.Require(
             taken > ShortGrace / 2,
-            $"shutdown took {taken.TotalMilliseconds:0} ms, but the grace period is {ShortGrace.TotalMilliseconds} ms");
+            $"shutdown took {taken.TotalMilliseconds:0} ms, but the grace period is {ShortGrace.TotalMilliseconds} ms"
+        );
         await subject.ExpectAsync("wait", CallEndKind.Exited);
     }
 

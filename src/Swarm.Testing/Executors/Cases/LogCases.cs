@@ -28,15 +28,22 @@ internal static class LogCases
     {
         cases.Add(Logs, "Logs_RunningWork_AreComplete", "The lines of running work can be read, each with its stream.", RunningAsync);
         cases.Add(
-            Exits, "Logs_AfterTheEnd_AreComplete", "After the work has ended, every read returns all lines, including the last one.",
-            EndedAsync);
+            Exits,
+            "Logs_AfterTheEnd_AreComplete",
+            "After the work has ended, every read returns all lines, including the last one.",
+            EndedAsync
+        );
         cases.Add(Exits, "Logs_ManyLines_KeepTheirOrder", $"{Many} lines arrive in the order of writing, each exactly once.", ManyAsync);
         cases.Add(Exits, "Logs_Tail_ReturnsLastLines", "A tail of n, written as -(n+1), returns the last n lines.", TailAsync);
         cases.Add(Exits, "Logs_Streams_AreSeparate", "A read of one stream returns only lines of this stream.", StreamsAsync);
         cases.Add(Exits, "Logs_Since_SkipsOlderLines", "A read with a start time skips older lines.", SinceAsync);
         cases.Add(Exits, "Logs_Follow_EndsWithTheWork", "Following returns every line and ends when the work ends.", FollowExitAsync);
         cases.Add(
-            Logs, "Logs_FollowRunningWork_ContinuesUntilCancelled", "Following running work continues until it is cancelled.", FollowAsync);
+            Logs,
+            "Logs_FollowRunningWork_ContinuesUntilCancelled",
+            "Following running work continues until it is cancelled.",
+            FollowAsync
+        );
         cases.Add(Adoption, "Logs_AfterCrash_AreNotDuplicated", "After a crash of the agent, each line exists exactly once.", CrashAsync);
     }
 
@@ -87,8 +94,7 @@ internal static class LogCases
         {
             var options = new LogSubscriptionOptions { Streams = { stream } };
             string name = stream.ToString();
-            ExpectLines(
-                Lines.Where(line => line.StartsWith(name, StringComparison.Ordinal)), await ReadAsync(bench, subject, options));
+            ExpectLines(Lines.Where(line => line.StartsWith(name, StringComparison.Ordinal)), await ReadAsync(bench, subject, options));
         }
     }
 
@@ -122,14 +128,18 @@ internal static class LogCases
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(bench.Cancellation);
         var all = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var seen = new List<string>();
-        Task follow = FollowAsync(subject, line =>
-        {
-            seen.Add(line);
-            if (seen.Count == Out.Length + Err.Length)
+        Task follow = FollowAsync(
+            subject,
+            line =>
             {
-                all.TrySetResult();
-            }
-        }, cancel.Token);
+                seen.Add(line);
+                if (seen.Count == Out.Length + Err.Length)
+                {
+                    all.TrySetResult();
+                }
+            },
+            cancel.Token
+        );
         await bench.ExpectSuccessAsync("following the logs of running work", all.Task);
         await bench.WaitShortlyAsync();
         CaseContext.Require(!follow.IsCompleted, "following the logs has ended, but the work still runs");
@@ -159,8 +169,9 @@ internal static class LogCases
         List<string> seen = [];
         try
         {
-            await bench.EventuallyAsync(
-                "all lines are available", async () => (seen = await ReadAsync(bench, subject)).Count >= Out.Length + Err.Length);
+            await bench.EventuallyAsync("all lines are available", async () =>
+                (seen = await ReadAsync(bench, subject)).Count >= Out.Length + Err.Length
+            );
         }
         catch (ConformanceException e)
         {
@@ -190,7 +201,11 @@ internal static class LogCases
         CollectAsync(Source(subject), new LogSubscriptionOptions { Follow = true }, raw => line(Text(raw)), cancellation);
 
     private static async Task CollectAsync(
-        ITaskLogSource source, LogSubscriptionOptions options, Action<TaskLogLine> add, CancellationToken cancellation)
+        ITaskLogSource source,
+        LogSubscriptionOptions options,
+        Action<TaskLogLine> add,
+        CancellationToken cancellation
+    )
     {
         await foreach (TaskLogLine line in source.ReadLogsAsync(options, cancellation))
         {
@@ -199,7 +214,8 @@ internal static class LogCases
         }
     }
 
-    private static ITaskLogSource Source(TestedTask subject) => subject.Controller as ITaskLogSource
+    private static ITaskLogSource Source(TestedTask subject) =>
+        subject.Controller as ITaskLogSource
         ?? throw new ConformanceException("the target has the feature Logs, but its controllers do not implement ITaskLogSource");
 
     private static string Text(TaskLogLine line) => $"{line.Stream} {Encoding.UTF8.GetString(line.Data.Span).TrimEnd('\r', '\n')}";
@@ -211,7 +227,8 @@ internal static class LogCases
         string[] right = [.. expected];
         CaseContext.Require(
             right.SequenceEqual(sorted, StringComparer.Ordinal),
-            $"the logs differ from the written lines. Expected {Show(right)}, but found {Show(sorted)}");
+            $"the logs differ from the written lines. Expected {Show(right)}, but found {Show(sorted)}"
+        );
     }
 
     private static string Show(string[] lines)

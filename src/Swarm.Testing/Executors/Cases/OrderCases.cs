@@ -15,7 +15,8 @@ internal static class OrderCases
             cases.Add(
                 string.Create(CultureInfo.InvariantCulture, $"Order_{at + 1:00}"),
                 $"The calls end as the contract requires: {string.Join(", ", walk.Select(ActionSequence.Name))}.",
-                bench => new ActionSequence(bench).RunAsync(walk));
+                bench => new ActionSequence(bench).RunAsync(walk)
+            );
         }
     }
 }

@@ -15,19 +15,29 @@ internal static class StatusCases
     public static void AddTo(CaseList cases)
     {
         cases.Add(
-            Ports, "Ports_RunningWork_AreReported", "The controller reports the port on which the work listens, with the port of the node.",
-            bench => PortAsync(bench, false));
+            Ports,
+            "Ports_RunningWork_AreReported",
+            "The controller reports the port on which the work listens, with the port of the node.",
+            bench => PortAsync(bench, false)
+        );
         cases.Add(
-            Ports | ConformanceFeatures.Adoption, "Ports_AfterCrash_AreReported",
+            Ports | ConformanceFeatures.Adoption,
+            "Ports_AfterCrash_AreReported",
             "After a crash of the agent, the controller still reports the port.",
-            bench => PortAsync(bench, true));
+            bench => PortAsync(bench, true)
+        );
         cases.Add(Ports, "Ports_WorkWithoutPorts_AreEmpty", "Work that listens on no port has an empty port status.", NoPortAsync);
         cases.Add(
-            "ContainerStatus_BeforeStart_IsNull", "The container status is null before the work starts, and not null while the work runs.",
-            StatusAsync);
+            "ContainerStatus_BeforeStart_IsNull",
+            "The container status is null before the work starts, and not null while the work runs.",
+            StatusAsync
+        );
         cases.Add(
-            ConformanceFeatures.Secrets, "Secret_Missing_PrepareFailsTemporarily",
-            "Prepare fails temporarily while a secret is missing, and succeeds after the secret arrives.", SecretAsync);
+            ConformanceFeatures.Secrets,
+            "Secret_Missing_PrepareFailsTemporarily",
+            "Prepare fails temporarily while a secret is missing, and succeeds after the secret arrives.",
+            SecretAsync
+        );
     }
 
     private static async Task PortAsync(CaseContext bench, bool crash)
@@ -43,14 +53,17 @@ internal static class StatusCases
 
     private static async Task ExpectPortAsync(CaseContext bench, TestedTask subject)
     {
-        IPortStatusSource source = subject.Controller as IPortStatusSource
+        IPortStatusSource source =
+            subject.Controller as IPortStatusSource
             ?? throw new ConformanceException("the target has the feature Ports, but its controllers do not implement IPortStatusSource");
         PortStatus? status = null;
-        await bench.EventuallyAsync(
-            "a port is reported", async () => (status = await source.GetPortStatusAsync(bench.Cancellation))?.Ports.Count > 0);
+        await bench.EventuallyAsync("a port is reported", async () =>
+            (status = await source.GetPortStatusAsync(bench.Cancellation))?.Ports.Count > 0
+        );
         CaseContext.Require(
             status!.Ports is [{ TargetPort: Port, PublishedPort: >= 1 and <= 65535 }],
-            $"the work listens on port {Port}, but its port status is {status}");
+            $"the work listens on port {Port}, but its port status is {status}"
+        );
     }
 
     private static async Task NoPortAsync(CaseContext bench)
@@ -71,7 +84,9 @@ internal static class StatusCases
         }
 
         CaseContext.Require(
-            await source.GetContainerStatusAsync(bench.Cancellation) is null, "the container status is not null before prepare");
+            await source.GetContainerStatusAsync(bench.Cancellation) is null,
+            "the container status is not null before prepare"
+        );
         await subject.PrepareAsync();
         await subject.StartAsync();
         await subject.ExpectRunningAsync();
@@ -90,7 +105,8 @@ internal static class StatusCases
             Id = SecretId,
             Spec = new SecretSpec
             {
-                Annotations = new Annotations { Name = SecretId }, Data = ByteString.CopyFromUtf8("hush"),
+                Annotations = new Annotations { Name = SecretId },
+                Data = ByteString.CopyFromUtf8("hush"),
             },
         };
         await subject.PrepareAsync();

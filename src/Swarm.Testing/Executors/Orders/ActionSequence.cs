@@ -70,13 +70,15 @@ internal sealed class ActionSequence(CaseContext bench)
     private async Task CheckWorkAsync(string move)
     {
         _wait?.ExpectPending();
-        await (_phase switch
-        {
-            Phase.Running => _subject.ExpectRunningAsync(),
-            Phase.Stopped => _subject.ExpectStoppedAsync(move),
-            Phase.Removed or Phase.Gone => _subject.ExpectRemovedAsync(move),
-            _ => _subject.ExpectUnstartedAsync(move),
-        });
+        await (
+            _phase switch
+            {
+                Phase.Running => _subject.ExpectRunningAsync(),
+                Phase.Stopped => _subject.ExpectStoppedAsync(move),
+                Phase.Removed or Phase.Gone => _subject.ExpectRemovedAsync(move),
+                _ => _subject.ExpectUnstartedAsync(move),
+            }
+        );
     }
 
     private async Task CloseAsync()

@@ -54,13 +54,21 @@ internal sealed class HistoryRecorder<TInput, TOutput>
     {
         lock (_gate)
         {
-            var open = _open.Select(o => new HistoryOperation<TInput, TOutput>(o.Value.Client, o.Key, long.MaxValue, o.Value.Input, default));
+            var open = _open.Select(o => new HistoryOperation<TInput, TOutput>(
+                o.Value.Client,
+                o.Key,
+                long.MaxValue,
+                o.Value.Input,
+                default
+            ));
             return [.. _closed.Concat(open).OrderBy(o => o.Call)];
         }
     }
 
     private (int Client, TInput Input) Take(long call) =>
-        _open.Remove(call, out var found) ? found : throw new ArgumentException($"Call {call} does not exist, or has already ended.", nameof(call));
+        _open.Remove(call, out var found)
+            ? found
+            : throw new ArgumentException($"Call {call} does not exist, or has already ended.", nameof(call));
 }
 
 /// <summary>An operation in a history. Histories do not contain rejected operations, because these had no effect.</summary>

@@ -8,7 +8,8 @@ namespace Swarm.Simulation;
 /// <typeparam name="TState">The type of the state. It must be immutable and compare by value.</typeparam>
 /// <typeparam name="TInput">The type of a request.</typeparam>
 /// <typeparam name="TOutput">The type of a response.</typeparam>
-internal interface ISequentialModel<TState, TInput, TOutput> where TState : notnull
+internal interface ISequentialModel<TState, TInput, TOutput>
+    where TState : notnull
 {
     /// <summary>Gets the state before the first operation.</summary>
     TState Initial { get; }

@@ -22,7 +22,8 @@ internal static class LinearizabilityChecker
     public static LinearizabilityResult Check<TState, TInput, TOutput>(
         ISequentialModel<TState, TInput, TOutput> model,
         IEnumerable<HistoryOperation<TInput, TOutput>> history,
-        LinearizabilityOptions? options = null)
+        LinearizabilityOptions? options = null
+    )
         where TState : notnull
     {
         ArgumentNullException.ThrowIfNull(model);
@@ -65,7 +66,12 @@ internal static class LinearizabilityChecker
             }
         }
 
-        return gaveUp is null ? new LinearizabilityResult(LinearizabilityVerdict.Linearizable, explored, "") : gaveUp with { StatesExplored = explored };
+        return gaveUp is null
+            ? new LinearizabilityResult(LinearizabilityVerdict.Linearizable, explored, "")
+            : gaveUp with
+            {
+                StatesExplored = explored,
+            };
     }
 }
 

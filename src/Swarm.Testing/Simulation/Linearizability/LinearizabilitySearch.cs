@@ -8,7 +8,8 @@ using System.Text;
 /// Searches a valid order for the operations of one key. It uses a list of calls and returns, ordered by time. An operation is removed from
 /// this list when it gets its place in the order.
 /// </summary>
-internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TState : notnull
+internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
+    where TState : notnull
 {
     private readonly ISequentialModel<TState, TInput, TOutput> _model;
     private readonly HistoryOperation<TInput, TOutput>[] _operations;
@@ -23,8 +24,12 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TStat
     private ulong _hash;
 
     internal LinearizabilitySearch(
-        ISequentialModel<TState, TInput, TOutput> model, List<HistoryOperation<TInput, TOutput>> operations,
-        LinearizabilityOptions options, long started, long explored)
+        ISequentialModel<TState, TInput, TOutput> model,
+        List<HistoryOperation<TInput, TOutput>> operations,
+        LinearizabilityOptions options,
+        long started,
+        long explored
+    )
     {
         (_model, _options, _started, Explored) = (model, options, started, explored);
         _operations = [.. operations.OrderBy(o => o.Call)];
@@ -72,8 +77,10 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TStat
             {
                 var index = (node - 1) / 2;
                 var operation = _operations[index];
-                if (_model.Step(state, operation, out var next)
-                    && !(operation.IsOutcomeUnknown && EqualityComparer<TState>.Default.Equals(state, next)))
+                if (
+                    _model.Step(state, operation, out var next)
+                    && !(operation.IsOutcomeUnknown && EqualityComparer<TState>.Default.Equals(state, next))
+                )
                 {
                     Flip(index);
                     if (Remember(next))
@@ -121,7 +128,10 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TStat
     {
         var longest = _longest.Length >= _order.Count ? _longest : [.. _order.Reverse().Select(o => o.Operation)];
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"key \"{key}\": {verdict}; longest order found: {longest.Length} of {_operations.Length}\n");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"key \"{key}\": {verdict}; longest order found: {longest.Length} of {_operations.Length}\n"
+        );
         foreach (var index in longest.Skip(Math.Max(0, longest.Length - 20)))
         {
             Line("placed  ", _operations[index]);
@@ -135,10 +145,12 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TStat
 
         return text.ToString();
 
-        void Line(string what, HistoryOperation<TInput, TOutput> o) => text.Append(
-            CultureInfo.InvariantCulture,
-            $"  {what} client {o.Client} [{o.Call}..{(o.IsOutcomeUnknown ? "?" : o.Return)}] {o.Input} -> " +
-            $"{(o.IsOutcomeUnknown ? "unknown" : o.Output)}\n");
+        void Line(string what, HistoryOperation<TInput, TOutput> o) =>
+            text.Append(
+                CultureInfo.InvariantCulture,
+                $"  {what} client {o.Client} [{o.Call}..{(o.IsOutcomeUnknown ? "?" : o.Return)}] {o.Input} -> "
+                    + $"{(o.IsOutcomeUnknown ? "unknown" : o.Output)}\n"
+            );
     }
 
     private void Flip(int index)
@@ -153,7 +165,8 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput> where TStat
     // operations.
     private bool Remember(TState state)
     {
-        int first = 0, end = _placed.Length;
+        int first = 0,
+            end = _placed.Length;
         while (first < end && _placed[first] == ulong.MaxValue)
         {
             first++;

@@ -20,12 +20,13 @@ internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long
         var input = operation.Input;
         var sets = input.Action == RegisterAction.Write || (input.Action == RegisterAction.CompareAndSet && state == input.Expected);
         next = sets ? input.Value : state;
-        return operation.IsOutcomeUnknown || input.Action switch
-        {
-            RegisterAction.Read => operation.Output == state,
-            RegisterAction.CompareAndSet => operation.Output == (sets ? 1 : 0),
-            _ => true,
-        };
+        return operation.IsOutcomeUnknown
+            || input.Action switch
+            {
+                RegisterAction.Read => operation.Output == state,
+                RegisterAction.CompareAndSet => operation.Output == (sets ? 1 : 0),
+                _ => true,
+            };
     }
 }
 

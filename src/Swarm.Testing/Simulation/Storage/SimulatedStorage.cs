@@ -63,47 +63,53 @@ public sealed class SimulatedStorage
     /// <summary>Gets the nodes on which a volume is available at a path.</summary>
     /// <param name="name">The name of the volume.</param>
     /// <returns>The ids of the nodes in the storage system, ordered.</returns>
-    public IReadOnlyList<string> NodesOf(string name) => _volumes.TryGetValue(name, out SimulatedVolume? volume) ? [.. volume.Published] : [];
+    public IReadOnlyList<string> NodesOf(string name) =>
+        _volumes.TryGetValue(name, out SimulatedVolume? volume) ? [.. volume.Published] : [];
 
-    internal object Handle(string node, string zone, object request) => request switch
-    {
-        ProbeRequest => new ProbeResponse { Ready = true },
-        GetPluginInfoRequest => new GetPluginInfoResponse { Name = PluginName },
-        GetPluginCapabilitiesRequest => new GetPluginCapabilitiesResponse
+    internal object Handle(string node, string zone, object request) =>
+        request switch
         {
-            Capabilities = { new PluginCapability { Service = new PluginCapability.Types.Service { Type = ServiceType.ControllerService } } },
-        },
-        ControllerGetCapabilitiesRequest => new ControllerGetCapabilitiesResponse
-        {
-            Capabilities =
+            ProbeRequest => new ProbeResponse { Ready = true },
+            GetPluginInfoRequest => new GetPluginInfoResponse { Name = PluginName },
+            GetPluginCapabilitiesRequest => new GetPluginCapabilitiesResponse
             {
-                new ControllerServiceCapability
+                Capabilities =
                 {
-                    Rpc = new ControllerServiceCapability.Types.RPC { Type = ControllerType.PublishUnpublishVolume },
+                    new PluginCapability { Service = new PluginCapability.Types.Service { Type = ServiceType.ControllerService } },
                 },
             },
-        },
-        NodeGetCapabilitiesRequest => new NodeGetCapabilitiesResponse
-        {
-            Capabilities =
+            ControllerGetCapabilitiesRequest => new ControllerGetCapabilitiesResponse
             {
-                new NodeServiceCapability { Rpc = new NodeServiceCapability.Types.RPC { Type = NodeType.StageUnstageVolume } },
+                Capabilities =
+                {
+                    new ControllerServiceCapability
+                    {
+                        Rpc = new ControllerServiceCapability.Types.RPC { Type = ControllerType.PublishUnpublishVolume },
+                    },
+                },
             },
-        },
-        NodeGetInfoRequest => new NodeGetInfoResponse
-        {
-            NodeId = node, AccessibleTopology = zone.Length == 0 ? null : new Topology { Segments = { ["zone"] = zone } },
-        },
-        CreateVolumeRequest create => Create(create),
-        DeleteVolumeRequest delete => Delete(delete.VolumeId),
-        ControllerPublishVolumeRequest attach => Attach(attach),
-        ControllerUnpublishVolumeRequest detach => Detach(detach.VolumeId, detach.NodeId),
-        NodeStageVolumeRequest stage => Stage(stage, node),
-        NodePublishVolumeRequest publish => Publish(publish.VolumeId, node),
-        NodeUnpublishVolumeRequest unpublish => Unpublish(unpublish.VolumeId, node),
-        NodeUnstageVolumeRequest unstage => Unstage(unstage.VolumeId, node),
-        _ => throw new RpcException(new Status(StatusCode.Unimplemented, $"{request.GetType().Name} is not supported")),
-    };
+            NodeGetCapabilitiesRequest => new NodeGetCapabilitiesResponse
+            {
+                Capabilities =
+                {
+                    new NodeServiceCapability { Rpc = new NodeServiceCapability.Types.RPC { Type = NodeType.StageUnstageVolume } },
+                },
+            },
+            NodeGetInfoRequest => new NodeGetInfoResponse
+            {
+                NodeId = node,
+                AccessibleTopology = zone.Length == 0 ? null : new Topology { Segments = { ["zone"] = zone } },
+            },
+            CreateVolumeRequest create => Create(create),
+            DeleteVolumeRequest delete => Delete(delete.VolumeId),
+            ControllerPublishVolumeRequest attach => Attach(attach),
+            ControllerUnpublishVolumeRequest detach => Detach(detach.VolumeId, detach.NodeId),
+            NodeStageVolumeRequest stage => Stage(stage, node),
+            NodePublishVolumeRequest publish => Publish(publish.VolumeId, node),
+            NodeUnpublishVolumeRequest unpublish => Unpublish(unpublish.VolumeId, node),
+            NodeUnstageVolumeRequest unstage => Unstage(unstage.VolumeId, node),
+            _ => throw new RpcException(new Status(StatusCode.Unimplemented, $"{request.GetType().Name} is not supported")),
+        };
 
     private CreateVolumeResponse Create(CreateVolumeRequest request)
     {
@@ -130,10 +136,12 @@ public sealed class SimulatedStorage
     {
         Begin($"attach {request.VolumeId} {request.NodeId}");
         SimulatedVolume volume = Find(request.VolumeId);
-        bool isShared = request.VolumeCapability.AccessMode.Mode
-            is Mode.MultiNodeReaderOnly or Mode.MultiNodeSingleWriter or Mode.MultiNodeMultiWriter;
+        bool isShared =
+            request.VolumeCapability.AccessMode.Mode is Mode.MultiNodeReaderOnly or Mode.MultiNodeSingleWriter or Mode.MultiNodeMultiWriter;
         Check(
-            isShared || volume.Attached.All(n => n == request.NodeId), $"attached volume {request.VolumeId} to {request.NodeId} and another node");
+            isShared || volume.Attached.All(n => n == request.NodeId),
+            $"attached volume {request.VolumeId} to {request.NodeId} and another node"
+        );
         volume.Attached.Add(request.NodeId);
         return new ControllerPublishVolumeResponse { PublishContext = { ["node"] = request.NodeId } };
     }

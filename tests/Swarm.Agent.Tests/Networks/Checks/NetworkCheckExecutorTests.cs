@@ -28,7 +28,8 @@ public sealed class NetworkCheckExecutorTests
             $"connection {TwoTasks.OtherAddress}:{tasks.Port}",
             $"connection {TwoTasks.OtherAddress}:1",
             "node networks",
-            "an unknown check of a newer client");
+            "an unknown check of a newer client"
+        );
 
         Assert.Equal(6, results.Length);
         Assert.Contains("node networks - a port is in use.", results);
@@ -56,10 +57,13 @@ public sealed class NetworkCheckExecutorTests
     public async Task Task_NodeWithoutNetworks_FailsWithTheReason()
     {
         ClusterTask task = Create("name web.front");
-        task.Networks.Add(new NetworkAttachment
-        {
-            Network = new Network { Spec = new NetworkSpec { Annotations = new Annotations { Name = "front" } } }, Addresses = { "10.0.1.5/24" },
-        });
+        task.Networks.Add(
+            new NetworkAttachment
+            {
+                Network = new Network { Spec = new NetworkSpec { Annotations = new Annotations { Name = "front" } } },
+                Addresses = { "10.0.1.5/24" },
+            }
+        );
         var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () => ["a port is in use."]);
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
 
@@ -73,24 +77,27 @@ public sealed class NetworkCheckExecutorTests
     [Fact]
     public async Task DescribeAsync_ListsTheRuntime_SoThatTheNodeGetsChecks()
     {
-        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () => ["a port is in use."]).DescribeAsync(Cancel);
+        NodeDescription node = await new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static () =>
+            ["a port is in use."]
+        ).DescribeAsync(Cancel);
 
         PluginDescription plugin = Assert.Single(node.Engine.Plugins);
         Assert.Equal((RuntimePlugins.PluginType, RuntimeNames.NetworkCheck), (plugin.Type, plugin.Name));
     }
 
-    private static ClusterTask Create(params string[] checks) => new()
-    {
-        Id = "task",
-        Spec = new TaskSpec
+    private static ClusterTask Create(params string[] checks) =>
+        new()
         {
-            Generic = new GenericRuntimeSpec
+            Id = "task",
+            Spec = new TaskSpec
             {
-                Kind = RuntimeNames.NetworkCheck,
-                Payload = Any.Pack(new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks } }),
+                Generic = new GenericRuntimeSpec
+                {
+                    Kind = RuntimeNames.NetworkCheck,
+                    Payload = Any.Pack(new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks } }),
+                },
             },
-        },
-    };
+        };
 
     private static async Task<string[]> RunAsync(ITaskNetworks networks, params string[] checks)
     {

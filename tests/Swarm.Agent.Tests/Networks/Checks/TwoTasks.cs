@@ -45,7 +45,11 @@ internal sealed class TwoTasks : ITaskNetworks, IAsyncDisposable
         (Socket udp, Socket tcp) = _own.Run(static () => DnsServer.Listen(DnsAddress));
         var web = new DnsService("web", [new DnsTask("web.1", [IPAddress.Parse(OtherAddress)])]);
         _dns = new DnsServer(
-            udp, tcp, new DnsZone([new DnsNetwork("front", [web])]), new DnsServerOptions { Random = RandomNumberGenerator.Fill });
+            udp,
+            tcp,
+            new DnsZone([new DnsNetwork("front", [web])]),
+            new DnsServerOptions { Random = RandomNumberGenerator.Fill }
+        );
         File.WriteAllText(_resolvConf, $"nameserver {DnsAddress.Address}\noptions ndots:0\n");
     }
 
@@ -55,8 +59,10 @@ internal sealed class TwoTasks : ITaskNetworks, IAsyncDisposable
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(new TaskNamespace($"/run/netns/{_name}", _resolvConf));
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
     public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
@@ -75,9 +81,10 @@ internal sealed class TwoTasks : ITaskNetworks, IAsyncDisposable
     private static void Start(LinkClient links, string address, int mtu)
     {
         int eth0 = links.FindLink("eth0")!.Index;
-        links.Apply(b => b
-            .SetLink(1, new LinkSettings { IsUp = true })
-            .SetLink(eth0, new LinkSettings { IsUp = true, Mtu = mtu })
-            .AddAddress(new LinkAddress(eth0, IPAddress.Parse(address), 24)));
+        links.Apply(b =>
+            b.SetLink(1, new LinkSettings { IsUp = true })
+                .SetLink(eth0, new LinkSettings { IsUp = true, Mtu = mtu })
+                .AddAddress(new LinkAddress(eth0, IPAddress.Parse(address), 24))
+        );
     }
 }

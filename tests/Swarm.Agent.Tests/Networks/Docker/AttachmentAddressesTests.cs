@@ -12,8 +12,14 @@ public sealed class AttachmentAddressesTests : IAsyncDisposable
     private readonly FakeContainerHost _host = new();
     private readonly AttachmentAddresses _attachments;
 
-    public AttachmentAddressesTests() => _attachments = new AttachmentAddresses(
-        _host, static () => new HashSet<string>(), TimeSpan.FromSeconds(10), new FakeTimeProvider(), NullLogger.Instance);
+    public AttachmentAddressesTests() =>
+        _attachments = new AttachmentAddresses(
+            _host,
+            static () => new HashSet<string>(),
+            TimeSpan.FromSeconds(10),
+            new FakeTimeProvider(),
+            NullLogger.Instance
+        );
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

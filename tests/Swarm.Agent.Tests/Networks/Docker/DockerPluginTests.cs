@@ -70,7 +70,9 @@ public sealed class DockerPluginTests : IAsyncLifetime
         await ConnectAsync("aaaaaaaaaaaa1", "10.0.1.5/24", "task1");
 
         JsonObject joined = await CallAsync(
-            "NetworkDriver.Join", $$$"""{"EndpointID":"aaaaaaaaaaaa1","SandboxKey":"/run/none","Options":{"com.docker.network.portmap":{{{enginePorts}}}}}""");
+            "NetworkDriver.Join",
+            $$$"""{"EndpointID":"aaaaaaaaaaaa1","SandboxKey":"/run/none","Options":{"com.docker.network.portmap":{{{enginePorts}}}}}"""
+        );
         Assert.Equal(gateway, (string?)joined["Gateway"]);
     }
 
@@ -78,7 +80,8 @@ public sealed class DockerPluginTests : IAsyncLifetime
     public async Task Join_EngineHasCreatedTheNamespace_TheNodeAnswersDnsQueriesThere()
     {
         const string endpoint = "aaaaaaaaaaaa1";
-        string name = $"swarm-test-{Environment.ProcessId}", file = $"/run/netns/{name}";
+        string name = $"swarm-test-{Environment.ProcessId}",
+            file = $"/run/netns/{name}";
         using NetworkNamespace sandbox = NetworkNamespace.Create(name);
         try
         {
@@ -112,12 +115,16 @@ public sealed class DockerPluginTests : IAsyncLifetime
     public async Task Attach_ManyContainersAtOnce_HaveDifferentAddressesAndReturnThem()
     {
         await CreateNetworkAsync();
-        string[] addresses = await Task.WhenAll(Enumerable.Range(0, 20).Select(async i =>
-        {
-            string address = await RequestAddressAsync("");
-            await ConnectAsync($"aaaaaaaaaaaa{i}", address);
-            return address;
-        }));
+        string[] addresses = await Task.WhenAll(
+            Enumerable
+                .Range(0, 20)
+                .Select(async i =>
+                {
+                    string address = await RequestAddressAsync("");
+                    await ConnectAsync($"aaaaaaaaaaaa{i}", address);
+                    return address;
+                })
+        );
         Assert.Equal(20, addresses.Distinct().Count());
         Assert.Equal(20, _host.Links.Count);
         Assert.Equal(20, _plugin.Endpoints.Count);
@@ -207,7 +214,10 @@ public sealed class DockerPluginTests : IAsyncLifetime
         using var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         await socket.ConnectAsync(new UnixDomainSocketEndPoint(SocketPath), Cancel);
         await using var stream = new NetworkStream(socket);
-        await stream.WriteAsync("POST /Plugin.Activate HTTP/1.1\r\nHost: \r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray(), Cancel);
+        await stream.WriteAsync(
+            "POST /Plugin.Activate HTTP/1.1\r\nHost: \r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray(),
+            Cancel
+        );
 
         using var reader = new StreamReader(stream);
         Assert.StartsWith("HTTP/1.1 200 ", await reader.ReadToEndAsync(Cancel), StringComparison.Ordinal);
@@ -252,12 +262,20 @@ public sealed class DockerPluginTests : IAsyncLifetime
         string file = Path.Combine(_directory, "file");
         await File.WriteAllTextAsync(file, "", Cancel);
         await using var plugin = new DockerPlugin(
-            new NodeNetworksOptions { StateDirectory = _directory, DockerPluginDirectory = file, DockerPluginSpecDirectory = _directory },
+            new NodeNetworksOptions
+            {
+                StateDirectory = _directory,
+                DockerPluginDirectory = file,
+                DockerPluginSpecDirectory = _directory,
+            },
             NullLogger.Instance,
-            TimeProvider.System);
+            TimeProvider.System
+        );
         await plugin.StartAsync(_host, Cancel);
 
-        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => plugin.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
+            plugin.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel)
+        );
         Assert.Contains($"cannot create {file}", error.Message, StringComparison.Ordinal);
         Assert.Empty(await plugin.GetNetworksAsync(new ClusterTask { Id = "task2" }, Cancel));
         Assert.Null(plugin.Networks);
@@ -272,25 +290,35 @@ public sealed class DockerPluginTests : IAsyncLifetime
         _plugin = first;
 
         Assert.Equal(("swarm-n1", ""), (first.Driver, second.Driver));
-        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => second.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
+            second.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel)
+        );
         Assert.Contains("another node uses it. Use another path for the state directory.", error.Message, StringComparison.Ordinal);
     }
 
-    private static ClusterTask TaskOf(string id, string address) => new()
-    {
-        Id = id,
-        Networks =
+    private static ClusterTask TaskOf(string id, string address) =>
+        new()
         {
-            new NetworkAttachment { Network = FakeContainerHost.Create("net1", "back", isAttachable: true).Network, Addresses = { address + "/24" } },
-        },
-    };
+            Id = id,
+            Networks =
+            {
+                new NetworkAttachment
+                {
+                    Network = FakeContainerHost.Create("net1", "back", isAttachable: true).Network,
+                    Addresses = { address + "/24" },
+                },
+            },
+        };
 
     private async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(TimeSpan? wait = null)
     {
         var options = new NodeNetworksOptions
         {
-            StateDirectory = _directory, Owner = "n1", DockerPluginDirectory = Path.GetDirectoryName(SocketPath)!,
-            DockerPluginSpecDirectory = Path.Combine(_directory, "specs"), MaxNetworkWait = wait ?? TestLimits.Hang,
+            StateDirectory = _directory,
+            Owner = "n1",
+            DockerPluginDirectory = Path.GetDirectoryName(SocketPath)!,
+            DockerPluginSpecDirectory = Path.Combine(_directory, "specs"),
+            MaxNetworkWait = wait ?? TestLimits.Hang,
         };
         _plugin = new DockerPlugin(options, NullLogger.Instance, TimeProvider.System);
         _host.OnChanged = _plugin.OnChanged;
@@ -303,12 +331,18 @@ public sealed class DockerPluginTests : IAsyncLifetime
         return await StartAsync(wait);
     }
 
-    private async Task CreateNetworkAsync() => Assert.Null((await CallAsync(
-        "NetworkDriver.CreateNetwork",
-        """{"NetworkID":"engine1","Options":{"com.docker.network.generic":{"swarm.ext.v1.network.id":"net1"}}}"""))["Err"]);
+    private async Task CreateNetworkAsync() =>
+        Assert.Null(
+            (
+                await CallAsync(
+                    "NetworkDriver.CreateNetwork",
+                    """{"NetworkID":"engine1","Options":{"com.docker.network.generic":{"swarm.ext.v1.network.id":"net1"}}}"""
+                )
+            )["Err"]
+        );
 
-    private async Task<string> RequestAddressAsync(string address) => (string)(await CallAsync(
-        "IpamDriver.RequestAddress", $$"""{"PoolID":"net1/10.0.1.0/24","Address":"{{address}}"}"""))["Address"]!;
+    private async Task<string> RequestAddressAsync(string address) =>
+        (string)(await CallAsync("IpamDriver.RequestAddress", $$"""{"PoolID":"net1/10.0.1.0/24","Address":"{{address}}"}"""))["Address"]!;
 
     // The engine sends the options that the creator of the container has set. Users' containers have no task.
     private Task<JsonObject> CreateEndpointAsync(string endpoint, string address, string? taskId = null)
@@ -316,14 +350,17 @@ public sealed class DockerPluginTests : IAsyncLifetime
         string options = taskId is null ? "{}" : $$"""{"swarm.ext.v1.task.id":"{{taskId}}"}""";
         return CallAsync(
             "NetworkDriver.CreateEndpoint",
-            $$$"""{"NetworkID":"engine1","EndpointID":"{{{endpoint}}}","Options":{{{options}}},"Interface":{"Address":"{{{address}}}"}}""");
+            $$$"""{"NetworkID":"engine1","EndpointID":"{{{endpoint}}}","Options":{{{options}}},"Interface":{"Address":"{{{address}}}"}}"""
+        );
     }
 
     private async Task ConnectAsync(string endpoint, string address, string? taskId = null)
     {
         Assert.Null((await CreateEndpointAsync(endpoint, address, taskId))["Err"]);
         JsonObject joined = await CallAsync(
-            "NetworkDriver.Join", $$"""{"NetworkID":"engine1","EndpointID":"{{endpoint}}","SandboxKey":"/run/none/{{endpoint}}"}""");
+            "NetworkDriver.Join",
+            $$"""{"NetworkID":"engine1","EndpointID":"{{endpoint}}","SandboxKey":"/run/none/{{endpoint}}"}"""
+        );
         Assert.Equal(_host.Links[endpoint].Link, (string?)joined["InterfaceName"]!["SrcName"]);
     }
 

@@ -36,7 +36,8 @@ public class DriverProtocolTests
     [InlineData("NetworkDriver.AllocateNetwork", "{}")]
     [InlineData("NetworkDriver.FreeNetwork", "{}")]
     [InlineData("IpamDriver.ReleasePool", "{}")]
-    public void Handle_RequestWithoutState_HasAFixedResponse(string method, string response) => Assert.Equal(response, Respond(method, "{}"));
+    public void Handle_RequestWithoutState_HasAFixedResponse(string method, string response) =>
+        Assert.Equal(response, Respond(method, "{}"));
 
     [Fact]
     public void Handle_UnknownMethod_DoesNotExist() => Assert.Null(Handle("NetworkDriver.GwAllocCheck", "{}"));
@@ -69,12 +70,15 @@ public class DriverProtocolTests
         _state.Endpoints["bbbbbbbbbbbb"] = new DriverEndpoint("net1", ["10.0.1.5"], "task1", IsAttachment: false);
         _state.Endpoints["cccccccccccc"] = new DriverEndpoint("net2", ["10.0.1.5"], "task2", IsAttachment: false);
 
-        var replace = Assert.IsType<DriverStep.Replace>(Handle(
-            "NetworkDriver.CreateEndpoint",
-            $$$"""
-            {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}","Interface":{"Address":"10.0.1.5/24"},
-             "Options":{"swarm.ext.v1.task.id":"task1"}}
-            """));
+        var replace = Assert.IsType<DriverStep.Replace>(
+            Handle(
+                "NetworkDriver.CreateEndpoint",
+                $$$"""
+                {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}","Interface":{"Address":"10.0.1.5/24"},
+                 "Options":{"swarm.ext.v1.task.id":"task1"}}
+                """
+            )
+        );
         Assert.Equal(["bbbbbbbbbbbb"], replace.EndpointIds);
         Assert.Equal([Endpoint, "cccccccccccc"], _state.Endpoints.Select(static e => e.Key));
     }
@@ -115,10 +119,15 @@ public class DriverProtocolTests
     [Fact]
     public void Handle_NetworkThatUsersCreated_IsRejected()
     {
-        string request = $$$"""{"NetworkID":"{{{EngineNetwork}}}","Options":{"com.docker.network.generic":{}},"IPv4Data":[],"IPv6Data":[]}""";
+        string request =
+            $$$"""{"NetworkID":"{{{EngineNetwork}}}","Options":{"com.docker.network.generic":{}},"IPv4Data":[],"IPv6Data":[]}""";
 
         Assert.Contains("swarmctl network create", Respond("NetworkDriver.CreateNetwork", request), StringComparison.Ordinal);
-        Assert.Contains("swarmctl network create", Respond("IpamDriver.RequestPool", """{"Pool":"10.0.1.0/24","Options":null}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "swarmctl network create",
+            Respond("IpamDriver.RequestPool", """{"Pool":"10.0.1.0/24","Options":null}"""),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -128,7 +137,9 @@ public class DriverProtocolTests
             """{"PoolID":"net1/10.0.1.0/24","Pool":"10.0.1.0/24"}""",
             Respond(
                 "IpamDriver.RequestPool",
-                """{"AddressSpace":"swarm-n1","Pool":"10.0.1.0/24","SubPool":"","Options":{"swarm.ext.v1.network.id":"net1"},"V6":false}"""));
+                """{"AddressSpace":"swarm-n1","Pool":"10.0.1.0/24","SubPool":"","Options":{"swarm.ext.v1.network.id":"net1"},"V6":false}"""
+            )
+        );
         Assert.Equal("""{"Address":"10.0.1.1/24"}""", RequestAddress("10.0.1.1", "com.docker.network.gateway"));
 
         // A user's container gets any address, or the requested one.
@@ -155,10 +166,17 @@ public class DriverProtocolTests
 
         // Only the first network of a container gets the queries for names.
         _state.Endpoints["aaaaaaaaaaaa"] = _state.Endpoints[Endpoint] with { Sandbox = null };
-        Assert.Empty(Assert.IsType<DriverStep.Connect>(Handle(
-            "NetworkDriver.Join", """{"EndpointID":"aaaaaaaaaaaa","SandboxKey":"/var/run/docker/netns/0a1b2c3d4e5f"}""")).Endpoint.DnsServers);
+        Assert.Empty(
+            Assert
+                .IsType<DriverStep.Connect>(
+                    Handle("NetworkDriver.Join", """{"EndpointID":"aaaaaaaaaaaa","SandboxKey":"/var/run/docker/netns/0a1b2c3d4e5f"}""")
+                )
+                .Endpoint.DnsServers
+        );
         Assert.Equal(
-            new DriverStep.Detach("attachment1"), Handle("IpamDriver.ReleaseAddress", """{"PoolID":"net1/10.0.1.0/24","Address":"10.0.1.5"}"""));
+            new DriverStep.Detach("attachment1"),
+            Handle("IpamDriver.ReleaseAddress", """{"PoolID":"net1/10.0.1.0/24","Address":"10.0.1.5"}""")
+        );
     }
 
     [Fact]
@@ -181,25 +199,42 @@ public class DriverProtocolTests
         CreateEndpoint();
         Join();
         DriverState saved = JsonSerializer.Deserialize(
-            JsonSerializer.Serialize(_state, DriverStateJson.Default.DriverState), DriverStateJson.Default.DriverState)!;
+            JsonSerializer.Serialize(_state, DriverStateJson.Default.DriverState),
+            DriverStateJson.Default.DriverState
+        )!;
         Assert.Equal("task1", Assert.Single(saved.Endpoints).Value.ToContainer(Endpoint).Owner);
 
         // The engine does not create its networks again. Without the state, the address of the task shows the network.
         _driver = new DockerNetworkDriver("swarm-n1", isStateLost ? new DriverState() : saved);
         _tasks.Add(TaskWith("task2", "service1", "10.0.1.5/24"));
         Assert.Equal("""{"Interface":{"MacAddress":"02:42:0a:00:01:05"}}""", CreateEndpoint(task: "task2"));
-        Assert.Equal(("net1", "task2"), (Assert.IsType<DriverStep.Connect>(Join()).Endpoint.NetworkId, _driver.State.Endpoints[Endpoint].TaskId));
+        Assert.Equal(
+            ("net1", "task2"),
+            (Assert.IsType<DriverStep.Connect>(Join()).Endpoint.NetworkId, _driver.State.Endpoints[Endpoint].TaskId)
+        );
         Assert.Equal([Endpoint], _driver.Release("task2"));
     }
 
     [Fact]
     public void Handle_InvalidRequests_NeverThrow()
     {
-        string[] bodies = ["{}", """{"NetworkID":null,"EndpointID":"x","Interface":null}""", """{"PoolID":"/","Address":"x"}""", """{"PoolID":"a/b"}"""];
+        string[] bodies =
+        [
+            "{}",
+            """{"NetworkID":null,"EndpointID":"x","Interface":null}""",
+            """{"PoolID":"/","Address":"x"}""",
+            """{"PoolID":"a/b"}""",
+        ];
         string[] methods =
         [
-            "NetworkDriver.CreateNetwork", "NetworkDriver.DeleteNetwork", "NetworkDriver.CreateEndpoint", "NetworkDriver.DeleteEndpoint",
-            "NetworkDriver.Join", "IpamDriver.RequestPool", "IpamDriver.RequestAddress", "IpamDriver.ReleaseAddress",
+            "NetworkDriver.CreateNetwork",
+            "NetworkDriver.DeleteNetwork",
+            "NetworkDriver.CreateEndpoint",
+            "NetworkDriver.DeleteEndpoint",
+            "NetworkDriver.Join",
+            "IpamDriver.RequestPool",
+            "IpamDriver.RequestAddress",
+            "IpamDriver.ReleaseAddress",
         ];
         Assert.All(methods, method => Assert.All(bodies, body => Assert.NotNull(Handle(method, body))));
         Assert.Empty(_state.Endpoints);
@@ -209,38 +244,57 @@ public class DriverProtocolTests
 
     private static string Write(PluginResponse response) => JsonSerializer.Serialize(response, PluginJson.Default.PluginResponse);
 
-    private static NetworkTask TaskWith(string id, string service, string address) => new()
-    {
-        Id = id, ServiceId = service, Networks = { new NetworkAddresses { NetworkId = "net1", Addresses = { address } } },
-    };
+    private static NetworkTask TaskWith(string id, string service, string address) =>
+        new()
+        {
+            Id = id,
+            ServiceId = service,
+            Networks =
+            {
+                new NetworkAddresses { NetworkId = "net1", Addresses = { address } },
+            },
+        };
 
-    private void CreateNetwork() => Assert.Equal("{}", Respond(
-        "NetworkDriver.CreateNetwork",
-        $$"""
-        {"NetworkID":"{{EngineNetwork}}","Options":{{Options}},"IPv6Data":null,
-         "IPv4Data":[{"AddressSpace":"LocalDefault","Gateway":"10.0.1.1/24","Pool":"10.0.1.0/24"}]}
-        """));
+    private void CreateNetwork() =>
+        Assert.Equal(
+            "{}",
+            Respond(
+                "NetworkDriver.CreateNetwork",
+                $$"""
+                {"NetworkID":"{{EngineNetwork}}","Options":{{Options}},"IPv6Data":null,
+                 "IPv4Data":[{"AddressSpace":"LocalDefault","Gateway":"10.0.1.1/24","Pool":"10.0.1.0/24"}]}
+                """
+            )
+        );
 
-    private string CreateEndpoint(string mac = "", string task = "task1", string ipv6 = "") => Respond(
-        "NetworkDriver.CreateEndpoint",
-        $$$"""
-        {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}",
-         "Interface":{"Address":"10.0.1.5/24","AddressIPv6":"{{{ipv6}}}","MacAddress":"{{{mac}}}"},
-         "Options":{"swarm.ext.v1.task.id":"{{{task}}}",
-           "com.docker.network.endpoint.exposedports":[{"Proto":6,"Port":80}],"com.docker.network.portmap":[]}}
-        """);
+    private string CreateEndpoint(string mac = "", string task = "task1", string ipv6 = "") =>
+        Respond(
+            "NetworkDriver.CreateEndpoint",
+            $$$"""
+            {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}",
+             "Interface":{"Address":"10.0.1.5/24","AddressIPv6":"{{{ipv6}}}","MacAddress":"{{{mac}}}"},
+             "Options":{"swarm.ext.v1.task.id":"{{{task}}}",
+               "com.docker.network.endpoint.exposedports":[{"Proto":6,"Port":80}],"com.docker.network.portmap":[]}}
+            """
+        );
 
-    private DriverStep? Join() => Handle(
-        "NetworkDriver.Join",
-        $$$"""
-        {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}","SandboxKey":"/var/run/docker/netns/0a1b2c3d4e5f",
-         "Options":{"com.docker.network.endpoint.exposedports":[],"com.docker.network.portmap":[]}}
-        """);
+    private DriverStep? Join() =>
+        Handle(
+            "NetworkDriver.Join",
+            $$$"""
+            {"NetworkID":"{{{EngineNetwork}}}","EndpointID":"{{{Endpoint}}}","SandboxKey":"/var/run/docker/netns/0a1b2c3d4e5f",
+             "Options":{"com.docker.network.endpoint.exposedports":[],"com.docker.network.portmap":[]}}
+            """
+        );
 
-    private DriverStep? HandleAddress(string address, string type = "") => Handle(
-        "IpamDriver.RequestAddress", $$$"""{"PoolID":"net1/10.0.1.0/24","Address":"{{{address}}}","Options":{"RequestAddressType":"{{{type}}}"}}""");
+    private DriverStep? HandleAddress(string address, string type = "") =>
+        Handle(
+            "IpamDriver.RequestAddress",
+            $$$"""{"PoolID":"net1/10.0.1.0/24","Address":"{{{address}}}","Options":{"RequestAddressType":"{{{type}}}"}}"""
+        );
 
-    private string RequestAddress(string address, string type = "") => Write(Assert.IsType<DriverStep.Respond>(HandleAddress(address, type)).Response);
+    private string RequestAddress(string address, string type = "") =>
+        Write(Assert.IsType<DriverStep.Respond>(HandleAddress(address, type)).Response);
 
     private string Respond(string method, string body) => Write(Assert.IsType<DriverStep.Respond>(Handle(method, body)).Response);
 

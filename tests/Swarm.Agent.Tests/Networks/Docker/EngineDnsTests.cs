@@ -10,9 +10,11 @@ public class EngineDnsTests
     private static readonly NodeNetwork _both = new() { BalancerAddresses = { "10.0.1.4/24", "fd00::4/64" } };
 
     [Fact]
-    public void CreateRoutes_EachServer_IsReachedThroughTheBalancerOfItsFamily() => Assert.Equal(
-        [new StaticRoute("192.0.2.53/32", 0, "10.0.1.4"), new StaticRoute("2001:db8::53/128", 0, "fd00::4")],
-        EngineDns.CreateRoutes([IPAddress.Parse("192.0.2.53"), IPAddress.Parse("2001:db8::53")], _both)!);
+    public void CreateRoutes_EachServer_IsReachedThroughTheBalancerOfItsFamily() =>
+        Assert.Equal(
+            [new StaticRoute("192.0.2.53/32", 0, "10.0.1.4"), new StaticRoute("2001:db8::53/128", 0, "fd00::4")],
+            EngineDns.CreateRoutes([IPAddress.Parse("192.0.2.53"), IPAddress.Parse("2001:db8::53")], _both)!
+        );
 
     [Fact]
     public void CreateRoutes_WithoutMatchingServer_ReturnsNull()

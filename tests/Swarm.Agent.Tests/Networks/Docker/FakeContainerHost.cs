@@ -36,16 +36,28 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
     /// <summary>The error of the next request for an address. Null for none.</summary>
     public Status? Rejection { get; set; }
 
-    public static NodeNetwork Create(string id, string name, bool isAttachable) => new()
-    {
-        Network = new Network
+    public static NodeNetwork Create(string id, string name, bool isAttachable) =>
+        new()
         {
-            Id = id, DriverState = new Driver { Name = "overlay" },
-            Spec = new NetworkSpec { Annotations = new Annotations { Name = name }, Attachable = isAttachable },
-            Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.0.1.0/24", Gateway = "10.0.1.1" } } },
-        },
-        BalancerAddresses = { "10.0.1.4/24" },
-    };
+            Network = new Network
+            {
+                Id = id,
+                DriverState = new Driver { Name = "overlay" },
+                Spec = new NetworkSpec
+                {
+                    Annotations = new Annotations { Name = name },
+                    Attachable = isAttachable,
+                },
+                Ipam = new IPAMOptions
+                {
+                    Configs =
+                    {
+                        new IPAMConfig { Subnet = "10.0.1.0/24", Gateway = "10.0.1.1" },
+                    },
+                },
+            },
+            BalancerAddresses = { "10.0.1.4/24" },
+        };
 
     /// <summary>Starts a session with the manager.</summary>
     public void Connect() => _manager.Set(this);
@@ -75,7 +87,11 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
     }
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    )
     {
         object response = request switch
         {
@@ -85,20 +101,38 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
         };
         return new AsyncUnaryCall<TResponse>(
             response is Status error ? Task.FromException<TResponse>(new RpcException(error)) : Task.FromResult((TResponse)response),
-            Task.FromResult(new Metadata()), static () => Status.DefaultSuccess, static () => [], static () => { });
+            Task.FromResult(new Metadata()),
+            static () => Status.DefaultSuccess,
+            static () => [],
+            static () => { }
+        );
     }
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new InvalidOperationException();
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw new InvalidOperationException();
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new InvalidOperationException();
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw new InvalidOperationException();
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new InvalidOperationException();
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => throw new InvalidOperationException();
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new InvalidOperationException();
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => throw new InvalidOperationException();
 
     private object Attach(AttachNetworkRequest request)
     {
@@ -111,8 +145,12 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
         string address = request.Config.Addresses.Count > 0 ? request.Config.Addresses[0] : $"10.0.1.{number}";
         var task = new NetworkTask
         {
-            Id = $"attachment{number}", NodeId = NodeId,
-            Networks = { new NetworkAddresses { NetworkId = request.Config.Target, Addresses = { address + "/24" } } },
+            Id = $"attachment{number}",
+            NodeId = NodeId,
+            Networks =
+            {
+                new NetworkAddresses { NetworkId = request.Config.Target, Addresses = { address + "/24" } },
+            },
         };
         _tasks[task.Id] = task;
         OnChanged();

@@ -24,7 +24,8 @@ public sealed class PluginFolderTests : IDisposable
     }
 
     [Fact]
-    public void RemoveUnused_MissingFolder_DoesNothing() => PluginFolder.RemoveUnused(Path.Combine(_directory, "none"), DateTimeOffset.MaxValue);
+    public void RemoveUnused_MissingFolder_DoesNothing() =>
+        PluginFolder.RemoveUnused(Path.Combine(_directory, "none"), DateTimeOffset.MaxValue);
 
     [Fact]
     public void RemoveUnusedDescriptions_OfNodesWithoutADirectory_AreRemoved()

@@ -94,28 +94,34 @@ internal sealed class DrainWorld
 
     private static string IdOf(int node) => $"node-{node}";
 
-    private static Node CreateNode(int number) => new()
-    {
-        Id = IdOf(number),
-        Spec = new NodeSpec { Annotations = new Annotations(), Membership = NodeSpec.Types.Membership.Accepted },
-        Attachments = { CreateAttachment(IdOf(number)) },
-    };
+    private static Node CreateNode(int number) =>
+        new()
+        {
+            Id = IdOf(number),
+            Spec = new NodeSpec { Annotations = new Annotations(), Membership = NodeSpec.Types.Membership.Accepted },
+            Attachments = { CreateAttachment(IdOf(number)) },
+        };
 
-    private static ClusterTask CreateTask(string id, string nodeId) => new()
-    {
-        Id = id,
-        NodeId = nodeId,
-        ServiceId = "web",
-        ServiceAnnotations = new Annotations { Name = "web" },
-        Slot = 1,
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = TaskState.Assigned },
-        Spec = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = Work }) },
-        Networks = { CreateAttachment(id) },
-    };
+    private static ClusterTask CreateTask(string id, string nodeId) =>
+        new()
+        {
+            Id = id,
+            NodeId = nodeId,
+            ServiceId = "web",
+            ServiceAnnotations = new Annotations { Name = "web" },
+            Slot = 1,
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus { State = TaskState.Assigned },
+            Spec = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = Work }) },
+            Networks = { CreateAttachment(id) },
+        };
 
     private static NetworkAttachment CreateAttachment(string owner) =>
-        new() { Network = new Network { Id = "overlay" }, Addresses = { $"address-of-{owner}" } };
+        new()
+        {
+            Network = new Network { Id = "overlay" },
+            Addresses = { $"address-of-{owner}" },
+        };
 
     // A command fails if the manager loses its leadership. Then the test sends it again.
     private void Write(Action<IStoreTransaction> write)
@@ -138,18 +144,27 @@ internal sealed class DrainWorld
         Mailbox services = manager.Create("services");
         var ids = new SeededIdGenerator(_loop.ForkRandom());
         var dispatcher = new DispatcherService(
-            _writer, new DispatcherOptions(), manager.Create("dispatcher"), "manager", ManagerAddress, ids, seed);
-        var networks = new NetworksService(_writer, dispatcher, new NetworkStreamOptions(), manager.Create("networks"));
-        _rpc.AddHost("manager", services).Listen(
+            _writer,
+            new DispatcherOptions(),
+            manager.Create("dispatcher"),
+            "manager",
             ManagerAddress,
-            [
-                Dispatcher.BindService(dispatcher),
-                Departure.BindService(new NodeShutdownService(dispatcher)),
-                Api.Ext.Peer.BindService(new PeerService("", [NodeShutdown.Feature])),
-                networks.Bind(),
-            ],
-            new NodeCredentialsSource(_ca.IssueCredentials("manager", NodeRole.Manager, "cluster", Validity, _loop.Now)),
-            services);
+            ids,
+            seed
+        );
+        var networks = new NetworksService(_writer, dispatcher, new NetworkStreamOptions(), manager.Create("networks"));
+        _rpc.AddHost("manager", services)
+            .Listen(
+                ManagerAddress,
+                [
+                    Dispatcher.BindService(dispatcher),
+                    Departure.BindService(new NodeShutdownService(dispatcher)),
+                    Api.Ext.Peer.BindService(new PeerService("", [NodeShutdown.Feature])),
+                    networks.Bind(),
+                ],
+                new NodeCredentialsSource(_ca.IssueCredentials("manager", NodeRole.Manager, "cluster", Validity, _loop.Now)),
+                services
+            );
         dispatcher.Start();
         networks.Start();
     }
@@ -160,13 +175,19 @@ internal sealed class DrainWorld
         var managers = new ManagerPicker(_loop.ForkRandom());
         managers.Observe(new ManagerPeer("", ManagerAddress), ManagerPicker.ObservationWeight);
         var agent = new SwarmAgent(
-            new SwarmAgentOptions { NodeId = host.Name, Hostname = host.Name, Networks = _networks[number] },
+            new SwarmAgentOptions
+            {
+                NodeId = host.Name,
+                Hostname = host.Name,
+                Networks = _networks[number],
+            },
             [new InProcessExecutor(host).Register(Work, (context, stop) => RunWorkAsync(context.Task.Id, stop))],
             new InMemoryTaskStateStore(),
             _rpc.AddHost(host.Name, host.Create("rpc")).CreateConnector(RpcTrust.Mutual(credentials)),
             managers,
             host,
-            _loop.ForkRandom());
+            _loop.ForkRandom()
+        );
         _loop.Run(_test, () => agent.StartAsync(), Limit);
         return agent;
     }

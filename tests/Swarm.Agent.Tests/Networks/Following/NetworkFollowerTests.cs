@@ -28,8 +28,9 @@ public sealed class NetworkFollowerTests
         _follower = new NetworkFollower(_mailbox.Time, RetryDelay) { GetStoppingTasks = () => _stopping };
         Mailbox rpc = machine.Create("rpc");
         _host = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer }).AddHost("machine", rpc);
-        var credentials = new NodeCredentialsSource(ClusterCa.Create(issuer, _loop.Now)
-            .IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), _loop.Now));
+        var credentials = new NodeCredentialsSource(
+            ClusterCa.Create(issuer, _loop.Now).IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), _loop.Now)
+        );
         var local = new InMemoryListenOptions { IsLocal = true };
         _host.Listen("manager", [Networks.BindService(_manager)], credentials, rpc, local);
         _host.Listen("other-software", [], credentials, rpc, local);
@@ -142,14 +143,17 @@ public sealed class NetworkFollowerTests
         Assert.Single(_manager.Sessions);
     }
 
-    private Task Run(string manager, CancellationToken closed, Func<ulong, Task>? apply = null) => _mailbox.RunAsync(() =>
-        _follower.RunAsync(
-            _host.CreateConnector(RpcTrust.Unverified).Connect(manager, SwarmRoleNames.Manager).Invoker,
-            "session",
-            (message, _) =>
-            {
-                _applied.Add(message.Number);
-                return apply?.Invoke(message.Number) ?? Task.CompletedTask;
-            },
-            closed));
+    private Task Run(string manager, CancellationToken closed, Func<ulong, Task>? apply = null) =>
+        _mailbox.RunAsync(() =>
+            _follower.RunAsync(
+                _host.CreateConnector(RpcTrust.Unverified).Connect(manager, SwarmRoleNames.Manager).Invoker,
+                "session",
+                (message, _) =>
+                {
+                    _applied.Add(message.Number);
+                    return apply?.Invoke(message.Number) ?? Task.CompletedTask;
+                },
+                closed
+            )
+        );
 }

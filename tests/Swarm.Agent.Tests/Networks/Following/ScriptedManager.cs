@@ -30,7 +30,8 @@ internal sealed class ScriptedManager : Networks.NetworksBase
     public override async Task Follow(
         IAsyncStreamReader<FollowNetworksRequest> requestStream,
         IServerStreamWriter<NetworkChanges> responseStream,
-        ServerCallContext context)
+        ServerCallContext context
+    )
     {
         Assert.True(await requestStream.MoveNext(context.CancellationToken));
         Assert.Equal(0ul, requestStream.Current.Applied);

@@ -25,8 +25,10 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(null);
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
-        Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(
+        ClusterTask task,
+        CancellationToken cancellationToken = default
+    ) => Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
     public async Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
@@ -34,8 +36,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
         {
             var drained = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _drains[task.Id] = drained;
-            using CancellationTokenRegistration registration = cancellationToken.Register(
-                () => drained.TrySetCanceled(cancellationToken));
+            using CancellationTokenRegistration registration = cancellationToken.Register(() => drained.TrySetCanceled(cancellationToken));
             await drained.Task;
         }
     }
@@ -48,7 +49,8 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
     public Task SetKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
-    public Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken = default) => Task.CompletedTask;
+    public Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken = default) =>
+        Task.CompletedTask;
 
     public Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed) =>
         _follower.RunAsync(manager, sessionId, ApplyAsync, closed);

@@ -23,8 +23,10 @@ public sealed class DockerTablesTests
         Assert.Equal(["10.0.1.4", "10.0.1.5"], peers.Select(static p => p.Address.ToString()).Order(StringComparer.Ordinal));
         Assert.All(peers, static p => Assert.Equal((24, Own), (p.PrefixLength, p.Host.ToString())));
         ServiceEndpointRecord endpoint = Assert.Single(endpoints);
-        Assert.Equal(("web.1.t1", "10.0.1.5", "web", "10.0.1.2", false), (
-            endpoint.Name, endpoint.Address.ToString(), endpoint.ServiceName, endpoint.VirtualAddress!.ToString(), endpoint.IsDisabled));
+        Assert.Equal(
+            ("web.1.t1", "10.0.1.5", "web", "10.0.1.2", false),
+            (endpoint.Name, endpoint.Address.ToString(), endpoint.ServiceName, endpoint.VirtualAddress!.ToString(), endpoint.IsDisabled)
+        );
         Assert.Equal(["www"], endpoint.ServiceAliases);
         Assert.Equal(["first", "host1"], endpoint.Aliases);
         Assert.Empty(endpoint.Ports);
@@ -108,46 +110,82 @@ public sealed class DockerTablesTests
     {
         GossipEntry[] entries =
         [
-            new("net", OverlayPeerRecord.Table, "a", new byte[] { 10, 200 }), new("net", ServiceEndpointRecord.Table, "a", default),
+            new("net", OverlayPeerRecord.Table, "a", new byte[] { 10, 200 }),
+            new("net", ServiceEndpointRecord.Table, "a", default),
             new("net", "other", "a", default),
         ];
 
         Assert.Empty(DockerTables.ToItems(entries, Content()));
     }
 
-    private static (OverlayPeerRecord[] Peers, ServiceEndpointRecord[] Endpoints) Read(IReadOnlyList<GossipEntry> entries) => (
-        [.. entries.Where(static e => e.Table == OverlayPeerRecord.Table).Select(static e => OverlayPeerRecord.TryParse(e.Value)!)],
-        [.. entries.Where(static e => e.Table == ServiceEndpointRecord.Table).Select(static e => ServiceEndpointRecord.TryParse(e.Value)!)]);
+    private static (OverlayPeerRecord[] Peers, ServiceEndpointRecord[] Endpoints) Read(IReadOnlyList<GossipEntry> entries) =>
+        (
+            [.. entries.Where(static e => e.Table == OverlayPeerRecord.Table).Select(static e => OverlayPeerRecord.TryParse(e.Value)!)],
+            [
+                .. entries
+                    .Where(static e => e.Table == ServiceEndpointRecord.Table)
+                    .Select(static e => ServiceEndpointRecord.TryParse(e.Value)!),
+            ]
+        );
 
-    private static NetworkTask Task(string id, NetworkTask.Types.State state) => new()
-    {
-        Id = id,
-        Name = "web.1." + id,
-        ServiceId = "web-id",
-        NodeId = "n1",
-        State = state,
-        Hostname = "host1",
-        Networks = { new NetworkAddresses { NetworkId = "net", Addresses = { "10.0.1.5/24" }, Aliases = { "first" } } },
-    };
+    private static NetworkTask Task(string id, NetworkTask.Types.State state) =>
+        new()
+        {
+            Id = id,
+            Name = "web.1." + id,
+            ServiceId = "web-id",
+            NodeId = "n1",
+            State = state,
+            Hostname = "host1",
+            Networks =
+            {
+                new NetworkAddresses
+                {
+                    NetworkId = "net",
+                    Addresses = { "10.0.1.5/24" },
+                    Aliases = { "first" },
+                },
+            },
+        };
 
-    private static LocalContent Content(params NetworkTask[] tasks) => new(
-        IPAddress.Parse(Own),
-        [
-            new NodeNetwork
-            {
-                Network = new Network { Id = "net", Spec = new NetworkSpec { Annotations = new Annotations { Name = "back" } } },
-                BalancerAddresses = { "10.0.1.4/24" },
-            },
-        ],
-        tasks,
-        [
-            new NetworkService
-            {
-                Id = "web-id",
-                Name = "web",
-                VirtualAddresses = { new NetworkAddresses { NetworkId = "net", Addresses = { "10.0.1.2/24" }, Aliases = { "www" } } },
-                Ports = { new PublishedServicePort { Port = new PortConfig { TargetPort = 80, PublishedPort = 30000 } } },
-            },
-        ],
-        []);
+    private static LocalContent Content(params NetworkTask[] tasks) =>
+        new(
+            IPAddress.Parse(Own),
+            [
+                new NodeNetwork
+                {
+                    Network = new Network
+                    {
+                        Id = "net",
+                        Spec = new NetworkSpec { Annotations = new Annotations { Name = "back" } },
+                    },
+                    BalancerAddresses = { "10.0.1.4/24" },
+                },
+            ],
+            tasks,
+            [
+                new NetworkService
+                {
+                    Id = "web-id",
+                    Name = "web",
+                    VirtualAddresses =
+                    {
+                        new NetworkAddresses
+                        {
+                            NetworkId = "net",
+                            Addresses = { "10.0.1.2/24" },
+                            Aliases = { "www" },
+                        },
+                    },
+                    Ports =
+                    {
+                        new PublishedServicePort
+                        {
+                            Port = new PortConfig { TargetPort = 80, PublishedPort = 30000 },
+                        },
+                    },
+                },
+            ],
+            []
+        );
 }

@@ -33,7 +33,8 @@ public sealed class EngineContentTests
         first.SetEngines(Receive());
         NetworkChanges saved = first.GetContent()!;
 
-        NodeState enabled = CreateState(1, isEnabled: true), disabled = CreateState(1, isEnabled: false);
+        NodeState enabled = CreateState(1, isEnabled: true),
+            disabled = CreateState(1, isEnabled: false);
         enabled.Load(saved);
         disabled.Load(saved);
 
@@ -54,17 +55,28 @@ public sealed class EngineContentTests
     }
 
     /// <summary>Gets what node 1 receives about node 2 if both know each other only through the gossip protocol.</summary>
-    private static IReadOnlyList<NetworkChange> Receive() => DockerTables.ToItems(
-        DockerTables.ToEntries("second", CreateState(2, isEnabled: true).GetLocalContent()!),
-        CreateState(1, isEnabled: true).GetLocalContent()!);
+    private static IReadOnlyList<NetworkChange> Receive() =>
+        DockerTables.ToItems(
+            DockerTables.ToEntries("second", CreateState(2, isEnabled: true).GetLocalContent()!),
+            CreateState(1, isEnabled: true).GetLocalContent()!
+        );
 
     private static NodeState CreateState(int node, bool isEnabled)
     {
         var options = new NodeNetworksOptions { StateDirectory = "/unused", DockerGossip = { IsEnabled = isEnabled } };
         var state = new NodeState(options, TimeProvider.System);
-        state.Configure(new Node { Id = $"n{node}", Status = new NodeStatus { Addr = $"192.168.60.{node}" } });
+        state.Configure(
+            new Node
+            {
+                Id = $"n{node}",
+                Status = new NodeStatus { Addr = $"192.168.60.{node}" },
+            }
+        );
         NetworkChange[] items = [BackNetwork(), IngressNetwork(), WebService(), NodeItem(node), Web(node, node)];
-        (items[0].Network.BalancerAddresses[0], items[1].Network.BalancerAddresses[0]) = ($"10.0.1.{200 + node}/24", $"10.0.0.{200 + node}/24");
+        (items[0].Network.BalancerAddresses[0], items[1].Network.BalancerAddresses[0]) = (
+            $"10.0.1.{200 + node}/24",
+            $"10.0.0.{200 + node}/24"
+        );
         state.Update(Message(1, items));
         return state;
     }

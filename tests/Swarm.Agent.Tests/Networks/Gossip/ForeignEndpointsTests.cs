@@ -13,7 +13,12 @@ public sealed class ForeignEndpointsTests
         var loop = new SimulationLoop(1);
         SimulatedHost host = loop.AddHost("node");
         ForeignEndpoints engines = ForeignEndpoints.Create(
-            new DockerGossipOptions { IsEnabled = true }, "unused", static () => { }, host, NullLoggerFactory.Instance)!;
+            new DockerGossipOptions { IsEnabled = true },
+            "unused",
+            static () => { },
+            host,
+            NullLoggerFactory.Instance
+        )!;
         int reads = 0;
 
         for (int i = 0; i < 1000; i++)

@@ -94,24 +94,31 @@ public sealed class GossipTransportTests : IAsyncDisposable
 
     private sealed record Member(string Name, GossipTransport Transport, IPEndPoint Address)
     {
-        public Task StartAsync(IReadOnlyList<IPEndPoint> others) => Transport.RunAsync(machine =>
-        {
-            machine.SetEntryPoints(others);
-            Set(machine, "1");
-            machine.Start(Transport.Now);
-            return true;
-        });
+        public Task StartAsync(IReadOnlyList<IPEndPoint> others) =>
+            Transport.RunAsync(machine =>
+            {
+                machine.SetEntryPoints(others);
+                Set(machine, "1");
+                machine.Start(Transport.Now);
+                return true;
+            });
 
-        public Task SetAsync(string value) => Transport.RunAsync(machine =>
-        {
-            Set(machine, value);
-            return true;
-        });
+        public Task SetAsync(string value) =>
+            Transport.RunAsync(machine =>
+            {
+                Set(machine, value);
+                return true;
+            });
 
-        public Task<string> ReadAsync() => Transport.RunAsync(static machine => string.Join(
-            ' ', machine.GetEntries("net").Select(static e => $"{e.Key}={System.Text.Encoding.ASCII.GetString(e.Value.Span)}")));
+        public Task<string> ReadAsync() =>
+            Transport.RunAsync(static machine =>
+                string.Join(
+                    ' ',
+                    machine.GetEntries("net").Select(static e => $"{e.Key}={System.Text.Encoding.ASCII.GetString(e.Value.Span)}")
+                )
+            );
 
-        private void Set(GossipMachine machine, string value) => machine.SetContent(
-            ["net"], [new GossipEntry("net", "t", Name, System.Text.Encoding.ASCII.GetBytes(value))], Transport.Now);
+        private void Set(GossipMachine machine, string value) =>
+            machine.SetContent(["net"], [new GossipEntry("net", "t", Name, System.Text.Encoding.ASCII.GetBytes(value))], Transport.Now);
     }
 }

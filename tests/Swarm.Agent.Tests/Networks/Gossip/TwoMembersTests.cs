@@ -23,7 +23,9 @@ public sealed class TwoMembersTests : IAsyncDisposable
     private readonly TestHosts _hosts = new(static o => o.DockerGossip.IsEnabled = true);
     private readonly EncryptionKey _key = new()
     {
-        Subsystem = "networking:gossip", Key = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)), LamportTime = 1,
+        Subsystem = "networking:gossip",
+        Key = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(16)),
+        LamportTime = 1,
     };
 
     private readonly List<IDisposable> _servers = [];
@@ -37,7 +39,8 @@ public sealed class TwoMembersTests : IAsyncDisposable
     [Fact]
     public async Task Tasks_ReachEachOther_UntilOneOfThemStops()
     {
-        NetworkNamespace first = await StartAsync(_hosts.First, 1), second = await StartAsync(_hosts.Second, 2);
+        NetworkNamespace first = await StartAsync(_hosts.First, 1),
+            second = await StartAsync(_hosts.Second, 2);
         await HasTasksAsync(first, 2);
         await HasTasksAsync(second, 2);
 
@@ -46,9 +49,9 @@ public sealed class TwoMembersTests : IAsyncDisposable
 
         await _hosts.Second.Manager.SendAsync(Web(2, 2, TaskState.Draining));
         await HasTasksAsync(first, 1);
-        await Eventually.TrueAsync(
-            "only web1 gets connections",
-            async () => (await OverlayHosts.CountAsync(first, VirtualAddress, 4)).Keys.SequenceEqual(["web1"]));
+        await Eventually.TrueAsync("only web1 gets connections", async () =>
+            (await OverlayHosts.CountAsync(first, VirtualAddress, 4)).Keys.SequenceEqual(["web1"])
+        );
     }
 
     [Fact]
@@ -88,6 +91,7 @@ public sealed class TwoMembersTests : IAsyncDisposable
     }
 
     private static Task HasTasksAsync(NetworkNamespace client, int count) =>
-        Eventually.TrueAsync(
-            $"tasks.web has {count} addresses", async () => (await NameClient.ResolveAsync(client, "tasks.web")).Count == count);
+        Eventually.TrueAsync($"tasks.web has {count} addresses", async () =>
+            (await NameClient.ResolveAsync(client, "tasks.web")).Count == count
+        );
 }

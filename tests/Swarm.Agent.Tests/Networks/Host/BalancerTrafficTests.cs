@@ -24,7 +24,12 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
     {
         await Node.StartAsync();
         await Node.Manager.SendAsync(
-            BackNetwork(), IngressNetwork(), NodeItem(1), WebService(static s => s.ScalesToZero = true), Web(1, 1, TaskState.Starting));
+            BackNetwork(),
+            IngressNetwork(),
+            NodeItem(1),
+            WebService(static s => s.ScalesToZero = true),
+            Web(1, 1, TaskState.Starting)
+        );
         TaskNamespace? created = await Node.Networks.CreateNamespaceAsync(TaskObject(1, IngressNetwork(), BackNetwork()));
         using NetworkNamespace task = NetworkNamespace.Open(created!.Path);
         using var server = new TaskServer("web1", task);
@@ -40,7 +45,13 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
 
         // The client still waits between two of its packets.
         Assert.True((await MeasureAsync()).WasUsed);
-        await Node.Manager.SendAsync(BackNetwork(), IngressNetwork(), NodeItem(1), WebService(static s => s.ScalesToZero = true), Web(1, 1));
+        await Node.Manager.SendAsync(
+            BackNetwork(),
+            IngressNetwork(),
+            NodeItem(1),
+            WebService(static s => s.ScalesToZero = true),
+            Web(1, 1)
+        );
         Assert.Equal("web1", (await request).Task);
 
         Assert.Equal(1UL, (await MeasureAsync(isClosed: true)).OpenConnections);
@@ -59,13 +70,15 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         using Socket socket = Open();
         _ = await WaitAsync(socket);
 
-        UncountedClientsException error = await Assert.ThrowsAsync<UncountedClientsException>(
-            () => Node.Networks.MeasureTrafficAsync([new ScaledService { ServiceId = "svcweb" }], new CancellationToken(canceled: true)));
+        UncountedClientsException error = await Assert.ThrowsAsync<UncountedClientsException>(() =>
+            Node.Networks.MeasureTrafficAsync([new ScaledService { ServiceId = "svcweb" }], new CancellationToken(canceled: true))
+        );
 
         Assert.Equal(["svcweb"], error.Waiting);
     }
 
-    private Socket Open() => _hosts.Second.Machine.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+    private Socket Open() =>
+        _hosts.Second.Machine.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
 
     // Starts a request, and returns it when the node has noticed that it waits.
     private async Task<Task<(string Task, string Client)>> WaitAsync(Socket socket)
@@ -77,6 +90,19 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         return request;
     }
 
-    private async Task<ServiceTraffic> MeasureAsync(bool isClosed = false) => (await Node.Networks.MeasureTrafficAsync(
-        [new ScaledService { ServiceId = "svcweb", CountsConnections = true, ScalesToZero = true, IsClosed = isClosed }], CancellationToken.None))["svcweb"];
+    private async Task<ServiceTraffic> MeasureAsync(bool isClosed = false) =>
+        (
+            await Node.Networks.MeasureTrafficAsync(
+                [
+                    new ScaledService
+                    {
+                        ServiceId = "svcweb",
+                        CountsConnections = true,
+                        ScalesToZero = true,
+                        IsClosed = isClosed,
+                    },
+                ],
+                CancellationToken.None
+            )
+        )["svcweb"];
 }

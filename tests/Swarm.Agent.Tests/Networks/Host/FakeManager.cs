@@ -31,7 +31,10 @@ internal sealed class FakeManager : CallInvoker
     }
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options)
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    )
     {
         Connection connection = _connection;
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
@@ -40,20 +43,36 @@ internal sealed class FakeManager : CallInvoker
             Task.FromResult(new Metadata()),
             static () => Status.DefaultSuccess,
             static () => new Metadata(),
-            static () => { });
+            static () => { }
+        );
     }
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw Unexpected(method);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw Unexpected(method);
 
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw Unexpected(method);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw Unexpected(method);
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw Unexpected(method);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options,
+        TRequest request
+    ) => throw Unexpected(method);
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw Unexpected(method);
+        Method<TRequest, TResponse> method,
+        string? host,
+        CallOptions options
+    ) => throw Unexpected(method);
 
     private static RpcException Unexpected(IMethod method) => new(new Status(StatusCode.Unimplemented, method.FullName));
 

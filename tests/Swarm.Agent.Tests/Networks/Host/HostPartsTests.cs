@@ -17,7 +17,11 @@ namespace Swarm.Networking.Agent.Tests.Host;
 public sealed class HostPartsTests
 {
     [Theory]
-    [InlineData("nameserver 10.0.0.1\nnameserver fd00::1\nsearch a.example b.example\noptions edns0\n", "10.0.0.1:53 [fd00::1]:53", "a.example b.example")]
+    [InlineData(
+        "nameserver 10.0.0.1\nnameserver fd00::1\nsearch a.example b.example\noptions edns0\n",
+        "10.0.0.1:53 [fd00::1]:53",
+        "a.example b.example"
+    )]
     [InlineData("# nameserver 1.1.1.1\nnameserver\t127.0.0.53\r\ndomain old.example\nsearch\n", "127.0.0.53:53", "")]
     [InlineData("nameserver nonsense\n", "127.0.0.1:53", "")]
     [InlineData("", "127.0.0.1:53", "")]
@@ -34,7 +38,8 @@ public sealed class HostPartsTests
     {
         Assert.Equal(
             "nameserver 127.0.0.11\nsearch a.example\noptions ndots:0\n",
-            ResolverSettings.Parse("nameserver 10.0.0.1\nsearch a.example").ToTaskFile());
+            ResolverSettings.Parse("nameserver 10.0.0.1\nsearch a.example").ToTaskFile()
+        );
         Assert.Equal("nameserver 127.0.0.11\noptions ndots:0\n", ResolverSettings.Parse("").ToTaskFile());
     }
 
@@ -54,7 +59,13 @@ public sealed class HostPartsTests
     {
         var state = new NodeState(new NodeNetworksOptions { StateDirectory = "/var/lib/one" }, TimeProvider.System);
         state.Start([], []);
-        state.Configure(new Api.Objects.Node { Id = "n1", Status = new NodeStatus { Addr = "192.168.60.1" } });
+        state.Configure(
+            new Api.Objects.Node
+            {
+                Id = "n1",
+                Status = new NodeStatus { Addr = "192.168.60.1" },
+            }
+        );
         state.Update(Message(1, BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), Web(1, 2)));
         Assert.Null(state.CreateDesired());
 
@@ -62,7 +73,16 @@ public sealed class HostPartsTests
         Assert.Equal("ingress", Assert.Single(state.CreateDesired()!.Networks).Name);
 
         // Now there is something to remove.
-        state.Update(Message(3, new NetworkChange { Service = new NetworkService { Id = "svcweb" }, IsRemoved = true }));
+        state.Update(
+            Message(
+                3,
+                new NetworkChange
+                {
+                    Service = new NetworkService { Id = "svcweb" },
+                    IsRemoved = true,
+                }
+            )
+        );
         Assert.Empty(state.CreateDesired()!.Networks);
     }
 
@@ -70,7 +90,13 @@ public sealed class HostPartsTests
     public void NodeWithAnEarlierRun_RemovesWhatItNoLongerNeeds()
     {
         var state = new NodeState(new NodeNetworksOptions { StateDirectory = "/var/lib/one" }, TimeProvider.System);
-        state.Restore(new Api.Objects.Node { Id = "n1", Status = new NodeStatus { Addr = "192.168.60.1" } });
+        state.Restore(
+            new Api.Objects.Node
+            {
+                Id = "n1",
+                Status = new NodeStatus { Addr = "192.168.60.1" },
+            }
+        );
         state.Start([], []);
         state.Update(Message(1, BackNetwork(), IngressNetwork(), NodeItem(1)));
 
@@ -82,7 +108,13 @@ public sealed class HostPartsTests
     {
         NetworkChange network = BackNetwork(("encrypted", ""));
         var state = new NodeState(new NodeNetworksOptions { StateDirectory = "/var/lib/one" }, TimeProvider.System);
-        state.Restore(new Api.Objects.Node { Id = "n1", Status = new NodeStatus { Addr = "192.168.60.1" } });
+        state.Restore(
+            new Api.Objects.Node
+            {
+                Id = "n1",
+                Status = new NodeStatus { Addr = "192.168.60.1" },
+            }
+        );
         state.Load(Message(1, network, NodeItem(1), Web(1, 1)));
         state.Start([LocalTask.Create(TaskObject(1, network), "task")!], []);
 
@@ -93,10 +125,16 @@ public sealed class HostPartsTests
         var steps = new List<string>();
         for (ulong oldest = 1; oldest <= 5; oldest++)
         {
-            state.SetKeys([.. Enumerable.Range((int)oldest, 3).Select(static time => new EncryptionKey
-            {
-                Subsystem = NetworkKeySubsystems.Ipsec, LamportTime = (ulong)time, Key = ByteString.CopyFrom(new byte[16]),
-            })]);
+            state.SetKeys([
+                .. Enumerable
+                    .Range((int)oldest, 3)
+                    .Select(static time => new EncryptionKey
+                    {
+                        Subsystem = NetworkKeySubsystems.Ipsec,
+                        LamportTime = (ulong)time,
+                        Key = ByteString.CopyFrom(new byte[16]),
+                    }),
+            ]);
             HostNetworks desired = state.CreateDesired()!;
             Assert.True(Assert.Single(desired.Networks).IsEncrypted);
             steps.Add(string.Join(' ', desired.Keys.Select(static k => k.Tag)));
@@ -109,7 +147,14 @@ public sealed class HostPartsTests
     public void NodeThatLeaves_RemovesItsNetworks_AtTheirAddressAndPort()
     {
         var state = new NodeState(new NodeNetworksOptions { StateDirectory = "/var/lib/one" }, TimeProvider.System);
-        state.Restore(new Api.Objects.Node { Id = "n1", VXLANUDPPort = 5000, Status = new NodeStatus { Addr = "fd00::1" } });
+        state.Restore(
+            new Api.Objects.Node
+            {
+                Id = "n1",
+                VXLANUDPPort = 5000,
+                Status = new NodeStatus { Addr = "fd00::1" },
+            }
+        );
         state.Start([], []);
 
         state.Clear();
@@ -139,8 +184,12 @@ public sealed class HostPartsTests
     {
         (string Name, string Kind, string Address)[] links =
         [
-            ("n0123abc-1000", "veth", "169.254.192.1"), ("n0123abc-1001", "veth", "169.254.192.5"), ("nfedcba9-1000", "veth", "169.254.192.1"),
-            ("n1111111-1000", "veth", "169.254.0.1"), ("br-0123abcd", "bridge", "169.254.193.1"), ("vx-1", "veth", "169.254.193.2"),
+            ("n0123abc-1000", "veth", "169.254.192.1"),
+            ("n0123abc-1001", "veth", "169.254.192.5"),
+            ("nfedcba9-1000", "veth", "169.254.192.1"),
+            ("n1111111-1000", "veth", "169.254.0.1"),
+            ("br-0123abcd", "bridge", "169.254.193.1"),
+            ("vx-1", "veth", "169.254.193.2"),
             ("eth0", "", "169.254.193.3"),
         ];
 
@@ -148,21 +197,23 @@ public sealed class HostPartsTests
             "nfedcba9",
             IPNetwork.Parse("169.254.192.0/20"),
             [.. links.Select(static (l, i) => new Link(i, l.Name, l.Kind, IsUp: true, Mtu: 1500, Address: null, Master: 0))],
-            [.. links.Select(static (l, i) => new LinkAddress(i, IPAddress.Parse(l.Address), 30))]);
+            [.. links.Select(static (l, i) => new LinkAddress(i, IPAddress.Parse(l.Address), 30))]
+        );
 
         Assert.Equal(["n0123abc"], owners);
     }
 
-    public static TheoryData<string, Action<NodeNetworksOptions>> InvalidOptions => new()
-    {
-        { "StateDirectory must be set", static o => o.StateDirectory = "" },
-        { "Owner is 'Upper', but must have", static o => o.Owner = "Upper" },
-        { "Uplinks must be an IPv4 network", static o => o.Uplinks = IPNetwork.Parse("10.0.0.0/25") },
-        { "DnsServers must contain addresses with ports", static o => o.DnsServers = [new IPEndPoint(IPAddress.Loopback, 0)] },
-        { "RepairInterval must be", static o => o.RepairInterval = TimeSpan.Zero },
-        { "MaxNetworkWait must be", static o => o.MaxNetworkWait = TimeSpan.Zero },
-        { "MaxDrainWait must not", static o => o.MaxDrainWait = TimeSpan.FromSeconds(-1) },
-    };
+    public static TheoryData<string, Action<NodeNetworksOptions>> InvalidOptions =>
+        new()
+        {
+            { "StateDirectory must be set", static o => o.StateDirectory = "" },
+            { "Owner is 'Upper', but must have", static o => o.Owner = "Upper" },
+            { "Uplinks must be an IPv4 network", static o => o.Uplinks = IPNetwork.Parse("10.0.0.0/25") },
+            { "DnsServers must contain addresses with ports", static o => o.DnsServers = [new IPEndPoint(IPAddress.Loopback, 0)] },
+            { "RepairInterval must be", static o => o.RepairInterval = TimeSpan.Zero },
+            { "MaxNetworkWait must be", static o => o.MaxNetworkWait = TimeSpan.Zero },
+            { "MaxDrainWait must not", static o => o.MaxDrainWait = TimeSpan.FromSeconds(-1) },
+        };
 
     [Theory]
     [MemberData(nameof(InvalidOptions))]

@@ -25,7 +25,8 @@ public sealed class ManagerConnectionTests
     [Fact]
     public async Task Remove_OfAnEarlierManager_KeepsTheCurrentManager()
     {
-        FakeManager earlier = new(), current = new();
+        FakeManager earlier = new(),
+            current = new();
         _connection.Set(earlier);
         _connection.Set(current);
 

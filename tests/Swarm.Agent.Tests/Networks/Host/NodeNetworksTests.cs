@@ -34,7 +34,8 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     public async Task Tasks_OnTwoNodes_ReachEachOther_TheirServiceAndTheOutside()
     {
         await StartNodesAsync();
-        NetworkNamespace first = await StartTaskAsync(_hosts.First, 1), second = await StartTaskAsync(_hosts.Second, 2);
+        NetworkNamespace first = await StartTaskAsync(_hosts.First, 1),
+            second = await StartTaskAsync(_hosts.Second, 2);
 
         // A task gets connections when it is ready.
         await _hosts.SendAsync(Web(1, 1, TaskState.Starting), Web(2, 2));
@@ -57,12 +58,13 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     {
         await StartNodesAsync();
         NetworkNamespace task = await StartTaskAsync(_hosts.First, 1);
-        NetworkChange own = WebService(static s => Change(s, "a")), other = WebService(static s =>
-        {
-            Change(s, "b");
-            (s.Id, s.VirtualAddresses[0].Addresses[0], s.VirtualAddresses[1].Addresses[0]) = ("svcother", "10.0.0.3/24", "10.0.1.3/24");
-            s.Ports.Clear();
-        });
+        NetworkChange own = WebService(static s => Change(s, "a")),
+            other = WebService(static s =>
+            {
+                Change(s, "b");
+                (s.Id, s.VirtualAddresses[0].Addresses[0], s.VirtualAddresses[1].Addresses[0]) = ("svcother", "10.0.0.3/24", "10.0.1.3/24");
+                s.Ports.Clear();
+            });
         await _hosts.First.Manager.SendAsync(own, other);
 
         Assert.Equal([VirtualAddress], await NameClient.ResolveAsync(task, "web"));
@@ -93,7 +95,9 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     {
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _hosts.First.Networks.WatchDescription(() => reported.TrySetResult());
-        using Socket other = _hosts.First.Machine.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        using Socket other = _hosts.First.Machine.Run(static () =>
+            new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+        );
         other.Bind(new IPEndPoint(IPAddress.Any, 30000));
         other.Listen();
 
@@ -104,7 +108,10 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await reported.Task.WaitAsync(TestLimits.Hang);
         NodeDescription description = await _hosts.First.Networks.DescribeAsync();
         Assert.StartsWith(
-            "another program uses it", description.Engine.Labels[UnpublishedPorts.LabelOf(30000, "tcp")], StringComparison.Ordinal);
+            "another program uses it",
+            description.Engine.Labels[UnpublishedPorts.LabelOf(30000, "tcp")],
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -187,7 +194,9 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         NetworkChange again = Network("again", "back", 4098, "10.0.2.0/24", "10.0.2.201/24");
         await _hosts.First.Manager.SendAsync(again);
         var attachment = new Api.Objects.NetworkAttachment { Network = again.Network.Network, Addresses = { "10.0.2.11/24" } };
-        TaskNamespace? created = await _hosts.First.Networks.CreateNamespaceAsync(new ClusterTask { Id = "task3", Networks = { attachment } });
+        TaskNamespace? created = await _hosts.First.Networks.CreateNamespaceAsync(
+            new ClusterTask { Id = "task3", Networks = { attachment } }
+        );
         using NetworkNamespace current = NetworkNamespace.Open(created!.Path);
         int currentLink = GetLinkIndex(current, "eth0");
         Assert.Equal(formerLink, GetLinkIndex(former, "eth1"));
@@ -252,9 +261,12 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         }
 
         times.Sort();
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"| change of a task until the kernel uses it | median {times[changes / 2]:0.0} ms | slowest of {changes}: {times[^1]:0.0} ms |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| change of a task until the kernel uses it | median {times[changes / 2]:0.0} ms | slowest of {changes}: {times[^1]:0.0} ms |"
+            )
+        );
     }
 
     [Fact]
@@ -269,7 +281,10 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         if (_hosts.First.Networks.GetFailures().Any(static f => f.Contains("this kernel does not support ESP", StringComparison.Ordinal)))
         {
             Assert.Contains(
-                "this kernel does not support ESP", (await _hosts.First.Networks.DescribeAsync()).GetProblem(), StringComparison.Ordinal);
+                "this kernel does not support ESP",
+                (await _hosts.First.Networks.DescribeAsync()).GetProblem(),
+                StringComparison.Ordinal
+            );
 
             // Without encryption, the nodes must not be connected.
             await Assert.ThrowsAnyAsync<Exception>(() => OverlayHosts.AskAsync(first, other, timeout: OverlayHosts.Lost));
@@ -396,7 +411,13 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await _hosts.First.StartAsync();
 
         // The agent of a manager connects to its own machine.
-        await _hosts.First.Networks.ConfigureAsync(new Api.Objects.Node { Id = "n1", Status = new NodeStatus { Addr = "127.0.0.1" } });
+        await _hosts.First.Networks.ConfigureAsync(
+            new Api.Objects.Node
+            {
+                Id = "n1",
+                Status = new NodeStatus { Addr = "127.0.0.1" },
+            }
+        );
 
         NodeDescription description = await _hosts.First.Networks.DescribeAsync();
         Assert.Equal($"{_hosts.First.Address}", description.Engine.Labels[DataPath.AddressLabel]);
@@ -410,13 +431,21 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     }
 
     private static async Task<IEnumerable<string>> DriversAsync(NodeNetworks networks) =>
-        (await networks.DescribeAsync()).Engine.Plugins.Where(static p => p.Type == "Network").Select(static p => p.Name).Order(StringComparer.Ordinal);
+        (await networks.DescribeAsync())
+            .Engine.Plugins.Where(static p => p.Type == "Network")
+            .Select(static p => p.Name)
+            .Order(StringComparer.Ordinal);
 
     // The three keys of the cluster after some changes. Each change replaces the oldest key.
-    private static EncryptionKey[] Keys(ulong oldest) => [.. ((ulong[])[oldest, oldest + 1, oldest + 2]).Select(static time => new EncryptionKey
-    {
-        Subsystem = NetworkKeySubsystems.Ipsec, LamportTime = time, Key = ByteString.CopyFrom([.. Enumerable.Repeat((byte)time, 16)]),
-    })];
+    private static EncryptionKey[] Keys(ulong oldest) =>
+        [
+            .. ((ulong[])[oldest, oldest + 1, oldest + 2]).Select(static time => new EncryptionKey
+            {
+                Subsystem = NetworkKeySubsystems.Ipsec,
+                LamportTime = time,
+                Key = ByteString.CopyFrom([.. Enumerable.Repeat((byte)time, 16)]),
+            }),
+        ];
 
     private async Task StartNodesAsync(params (string Name, string Value)[] options)
     {
@@ -430,10 +459,15 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await _hosts.Second.Manager.SendAsync(second);
 
         NetworkChange[] All() =>
-        [
-            BackNetwork(options), IngressNetwork(), NodeItem(1), NodeItem(2), WebService(),
-            Web(1, 1, TaskState.Starting), Web(2, 2, TaskState.Starting),
-        ];
+            [
+                BackNetwork(options),
+                IngressNetwork(),
+                NodeItem(1),
+                NodeItem(2),
+                WebService(),
+                Web(1, 1, TaskState.Starting),
+                Web(2, 2, TaskState.Starting),
+            ];
     }
 
     // Starts a task that responds with its name.

@@ -55,10 +55,14 @@ public sealed class ProcessTaskTests : IAsyncDisposable
     // Runs a script as task 1 and returns its output.
     private async Task<string[]> RunAsync(string script, params NetworkChange[] networks)
     {
-        await using var executor = new ProcessExecutor(new ProcessExecutorOptions
-        {
-            StateDirectory = _directory.FullName, CgroupDirectory = "", DefaultUser = "root",
-        });
+        await using var executor = new ProcessExecutor(
+            new ProcessExecutorOptions
+            {
+                StateDirectory = _directory.FullName,
+                CgroupDirectory = "",
+                DefaultUser = "root",
+            }
+        );
         ClusterTask task = TaskObject(1, networks.Length == 0 ? [] : [IngressNetwork(), .. networks]);
         task.Spec = new TaskSpec { Generic = ProcessExecutor.Pack(new ProcessSpec { Command = "/bin/sh", Args = { "-c", script } }) };
         await using ITaskController controller = executor.CreateController(task, new Dependencies(_hosts.First.Networks));

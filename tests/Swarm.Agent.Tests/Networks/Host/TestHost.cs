@@ -77,7 +77,13 @@ internal sealed class TestHost : IAsyncDisposable
     public async Task ConnectAsync()
     {
         _session = new CancellationTokenSource();
-        await Networks.ConfigureAsync(new Node { Id = $"n{_number}", Status = new NodeStatus { Addr = $"{Address}" } });
+        await Networks.ConfigureAsync(
+            new Node
+            {
+                Id = $"n{_number}",
+                Status = new NodeStatus { Addr = $"{Address}" },
+            }
+        );
         _following = Networks.FollowAsync(Manager, "session", _session.Token);
     }
 

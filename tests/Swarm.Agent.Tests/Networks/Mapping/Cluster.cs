@@ -20,9 +20,20 @@ internal static class Cluster
     public static NodeSettings Settings { get; } = new("n1", "test", IPAddress.Parse("192.168.60.1"), IPNetwork.Parse("169.254.192.0/20"));
 
     public static NetworkChange Network(
-        string id, string name, uint number, string subnet, string balancer, Action<NetworkSpec>? change = null, params (string Name, string Value)[] options)
+        string id,
+        string name,
+        uint number,
+        string subnet,
+        string balancer,
+        Action<NetworkSpec>? change = null,
+        params (string Name, string Value)[] options
+    )
     {
-        var spec = new NetworkSpec { Annotations = new Annotations { Name = name }, DriverConfig = new Driver { Name = "overlay" } };
+        var spec = new NetworkSpec
+        {
+            Annotations = new Annotations { Name = name },
+            DriverConfig = new Driver { Name = "overlay" },
+        };
         foreach ((string option, string value) in options)
         {
             spec.DriverConfig.Options[option] = value;
@@ -53,15 +64,16 @@ internal static class Cluster
     public static NetworkChange IngressNetwork() =>
         Network(Ingress, "ingress", 4096, "10.0.0.0/24", "10.0.0.201/24", static s => s.Ingress = true);
 
-    public static NetworkChange NodeItem(int number, string? address = null) => new()
-    {
-        Host = new NetworkHost
+    public static NetworkChange NodeItem(int number, string? address = null) =>
+        new()
         {
-            Id = $"n{number}",
-            Address = address ?? $"192.168.60.{number}",
-            Balancers = { At(Back, $"10.0.1.{200 + number}/24"), At(Ingress, $"10.0.0.{200 + number}/24") },
-        },
-    };
+            Host = new NetworkHost
+            {
+                Id = $"n{number}",
+                Address = address ?? $"192.168.60.{number}",
+                Balancers = { At(Back, $"10.0.1.{200 + number}/24"), At(Ingress, $"10.0.0.{200 + number}/24") },
+            },
+        };
 
     /// <summary>A task of the service web, with the address 10.0.1.(10 + number).</summary>
     public static NetworkChange Web(int number, int node, TaskState state = TaskState.Ready, Action<NetworkTask>? change = null)
@@ -87,23 +99,32 @@ internal static class Cluster
             Id = "svcweb",
             Name = "web",
             VirtualAddresses = { At(Ingress, "10.0.0.2/24"), At(Back, "10.0.1.2/24") },
-            Ports = { new PublishedServicePort { Port = new PortConfig { PublishedPort = 30000, TargetPort = 8080 } } },
+            Ports =
+            {
+                new PublishedServicePort
+                {
+                    Port = new PortConfig { PublishedPort = 30000, TargetPort = 8080 },
+                },
+            },
         };
         change?.Invoke(service);
         return new NetworkChange { Service = service };
     }
 
-    public static NetworkAddresses At(string network, params string[] addresses) => new() { NetworkId = network, Addresses = { addresses } };
+    public static NetworkAddresses At(string network, params string[] addresses) =>
+        new() { NetworkId = network, Addresses = { addresses } };
 
     /// <summary>A task object as an executor receives it.</summary>
     public static ClusterTask TaskObject(int number, params NetworkChange[] networks)
     {
         var task = new ClusterTask { Id = $"task{number}", ServiceId = "svcweb" };
-        task.Networks.AddRange(networks.Select(n => new NetworkAttachment
-        {
-            Network = n.Network.Network,
-            Addresses = { $"10.0.{(n.Network.Network.Id == Ingress ? 0 : 1)}.{10 + number}/24" },
-        }));
+        task.Networks.AddRange(
+            networks.Select(n => new NetworkAttachment
+            {
+                Network = n.Network.Network,
+                Addresses = { $"10.0.{(n.Network.Network.Id == Ingress ? 0 : 1)}.{10 + number}/24" },
+            })
+        );
         return task;
     }
 

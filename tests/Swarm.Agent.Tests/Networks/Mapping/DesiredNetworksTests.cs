@@ -21,11 +21,15 @@ public sealed class DesiredNetworksTests
     [Fact]
     public void Task_IsConnectedToItsNetworks_AndReachesTheOutsideThroughTheNetworkForPorts()
     {
-        HostNetworks desired = Create([BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), Web(1, 1), Web(2, 2), WebService()], [Own]);
+        HostNetworks desired = Create(
+            [BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), Web(1, 1), Web(2, 2), WebService()],
+            [Own]
+        );
 
         OverlayNetwork back = desired.Networks.Single(static n => n.Name == "back");
         OverlayNetwork ingress = desired.Networks.Single(static n => n.Name == "ingress");
-        OverlayEndpoint inBack = Assert.Single(back.Endpoints), inIngress = Assert.Single(ingress.Endpoints);
+        OverlayEndpoint inBack = Assert.Single(back.Endpoints),
+            inIngress = Assert.Single(ingress.Endpoints);
         Assert.Equal(("task1", "test-task1", "eth1", false), (inBack.Name, inBack.Namespace, inBack.Interface, inBack.IsDefaultRoute));
         Assert.Equal(("eth0", true), (inIngress.Interface, inIngress.IsDefaultRoute));
         Assert.Equal([Ip("10.0.1.11")], inBack.Addresses);
@@ -33,9 +37,14 @@ public sealed class DesiredNetworksTests
         Assert.Equal((false, true), (ingress.HasNames, back.HasNames));
         Assert.Equal((4097u, 1450, "10.0.1.201"), (back.Id, back.Mtu, $"{back.BalancerAddresses[0]}"));
         Assert.Equal(
-            ["10.0.1.12 at 192.168.60.2", "10.0.1.202 at 192.168.60.2"], back.Peers.Select(static p => $"{p.Addresses[0]} at {p.Host}"));
+            ["10.0.1.12 at 192.168.60.2", "10.0.1.202 at 192.168.60.2"],
+            back.Peers.Select(static p => $"{p.Addresses[0]} at {p.Host}")
+        );
         PublishedPort port = Assert.Single(ingress.Ports);
-        Assert.Equal((IpvsProtocol.Tcp, (ushort)30000, "web", (ushort)8080, false), (port.Protocol, port.Port, port.Service, port.TargetPort, port.IsLocal));
+        Assert.Equal(
+            (IpvsProtocol.Tcp, (ushort)30000, "web", (ushort)8080, false),
+            (port.Protocol, port.Port, port.Service, port.TargetPort, port.IsLocal)
+        );
         Assert.Empty(_desired.Problems);
     }
 
@@ -44,28 +53,45 @@ public sealed class DesiredNetworksTests
     {
         HostNetworks desired = Create(
             [
-                BackNetwork(), NodeItem(1), NodeItem(2), WebService(), Web(1, 1),
-                Web(2, 2, TaskState.Starting, static t => t.Hostname = "second"), Web(3, 2, TaskState.Draining), Web(4, 2),
+                BackNetwork(),
+                NodeItem(1),
+                NodeItem(2),
+                WebService(),
+                Web(1, 1),
+                Web(2, 2, TaskState.Starting, static t => t.Hostname = "second"),
+                Web(3, 2, TaskState.Draining),
+                Web(4, 2),
             ],
-            [Own]);
+            [Own]
+        );
 
         OverlayNetwork back = Assert.Single(desired.Networks);
         OverlayService web = Assert.Single(back.Services);
         Assert.Equal([Ip("10.0.1.2")], web.VirtualAddresses);
         Assert.Equal(
             ["web.1.task1 1", "web.3.task3 0", "web.4.task4 1"],
-            web.Backends.Select(static b => $"{b.Name} {b.Weight}").Order(StringComparer.Ordinal));
+            web.Backends.Select(static b => $"{b.Name} {b.Weight}").Order(StringComparer.Ordinal)
+        );
 
         // Each task has its own name, also while it starts and stops.
         Assert.Equal(
             ["web.2.task2 second 10.0.1.12", "web.3.task3  10.0.1.13"],
-            back.Names.Select(static n => $"{n.Name} {string.Join(',', n.Aliases)} {n.Addresses[0]}").Order(StringComparer.Ordinal));
+            back.Names.Select(static n => $"{n.Name} {string.Join(',', n.Aliases)} {n.Addresses[0]}").Order(StringComparer.Ordinal)
+        );
     }
 
     [Fact]
     public void TasksOnANodeThatIsDown_GetConnections_UntilANewTaskIsReady()
     {
-        NetworkChange[] cluster = [BackNetwork(), NodeItem(1), NodeItem(2), WebService(), Web(1, 2, TaskState.Unreachable), Web(2, 1, TaskState.Starting)];
+        NetworkChange[] cluster =
+        [
+            BackNetwork(),
+            NodeItem(1),
+            NodeItem(2),
+            WebService(),
+            Web(1, 2, TaskState.Unreachable),
+            Web(2, 1, TaskState.Starting),
+        ];
         OverlayNetwork before = Create(cluster, [Own]).Networks[0];
         OverlayNetwork after = Create([.. cluster[..^1], Web(2, 1)], [Own]).Networks[0];
 
@@ -130,8 +156,16 @@ public sealed class DesiredNetworksTests
     {
         NetworkChange[] items =
         [
-            BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), NodeItem(3), WebService(), Web(3, 3, TaskState.Starting),
-            Web(2, 2, change: static t => t.MergeFrom(new NetworkTask { AcceptsClientAddresses = true, OtherRanges = { "10.0.1.0/24", "bad" } })),
+            BackNetwork(),
+            IngressNetwork(),
+            NodeItem(1),
+            NodeItem(2),
+            NodeItem(3),
+            WebService(),
+            Web(3, 3, TaskState.Starting),
+            Web(2, 2, change: static t =>
+                t.MergeFrom(new NetworkTask { AcceptsClientAddresses = true, OtherRanges = { "10.0.1.0/24", "bad" } })
+            ),
         ];
         HostNetworks desired = Create(items, [Own]);
 
@@ -149,9 +183,15 @@ public sealed class DesiredNetworksTests
     [Fact]
     public void PortInHostMode_LeadsOnlyToItsTask()
     {
-        var ports = new PortConfig { PublishMode = PortConfig.Types.PublishMode.Host, PublishedPort = 8081, TargetPort = 80 };
+        var ports = new PortConfig
+        {
+            PublishMode = PortConfig.Types.PublishMode.Host,
+            PublishedPort = 8081,
+            TargetPort = 80,
+        };
         OverlayNetwork back = Assert.Single(
-            Create([BackNetwork(), NodeItem(1), NodeItem(2), WebService(), Web(1, 1), Web(2, 2)], [Own with { Ports = [ports] }]).Networks);
+            Create([BackNetwork(), NodeItem(1), NodeItem(2), WebService(), Web(1, 1), Web(2, 2)], [Own with { Ports = [ports] }]).Networks
+        );
 
         PublishedPort port = Assert.Single(back.Ports);
         Assert.Equal(((ushort)8081, (ushort)80, true), (port.Port, port.TargetPort, port.IsLocal));
@@ -162,7 +202,9 @@ public sealed class DesiredNetworksTests
     public void Container_IsConnectedByItsEngine()
     {
         var container = new ContainerEndpoint("e1", Back, "task1", [Ip("10.0.1.11")], "sw123");
-        OverlayNetwork back = Assert.Single(_desired.Create(Content(BackNetwork(), NodeItem(1), Web(1, 1)), Settings, [], [container]).Networks);
+        OverlayNetwork back = Assert.Single(
+            _desired.Create(Content(BackNetwork(), NodeItem(1), Web(1, 1)), Settings, [], [container]).Networks
+        );
 
         OverlayEndpoint endpoint = Assert.Single(back.Endpoints);
         Assert.Equal((true, "sw123", "task1"), (endpoint.IsExternal, endpoint.Interface, endpoint.Name));
@@ -184,10 +226,13 @@ public sealed class DesiredNetworksTests
     {
         HostNetworks desired = Create(
             [
-                BackNetwork(), NodeItem(1), Web(1, 1, TaskState.Ready, static t => t.Hostname = "WEB"),
+                BackNetwork(),
+                NodeItem(1),
+                Web(1, 1, TaskState.Ready, static t => t.Hostname = "WEB"),
                 WebService(static s => s.VirtualAddresses[1].Aliases.AddRange(["www", "not a name"])),
             ],
-            [Own]);
+            [Own]
+        );
 
         OverlayNetwork back = Assert.Single(desired.Networks);
         Assert.Equal(["www"], back.Services[0].Aliases);
@@ -227,8 +272,14 @@ public sealed class DesiredNetworksTests
     public void UnchangedParts_KeepTheirObjects()
     {
         NetworkChange[] changes = [BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), Web(1, 1), Web(2, 2), WebService()];
-        NetworkChange other = WebService(static s => (s.Id, s.Name, s.VirtualAddresses[0].Addresses[0], s.VirtualAddresses[1].Addresses[0]) =
-            ("svcother", "other", "10.0.0.3/24", "10.0.1.3/24"));
+        NetworkChange other = WebService(static s =>
+            (s.Id, s.Name, s.VirtualAddresses[0].Addresses[0], s.VirtualAddresses[1].Addresses[0]) = (
+                "svcother",
+                "other",
+                "10.0.0.3/24",
+                "10.0.1.3/24"
+            )
+        );
         other.Service.Ports.Clear();
         HostNetworks first = Create([.. changes, other], [Own]);
         Assert.Same(first, Create([.. changes, other], [Own]));

@@ -36,8 +36,11 @@ internal static class DesiredText
                 break;
             case var item when item.GetType().Namespace?.StartsWith("Swarm.", StringComparison.Ordinal) == true && !item.GetType().IsEnum:
                 text.Append('\n');
-                foreach (PropertyInfo property in item.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
-                    .OrderBy(static p => p.Name, StringComparer.Ordinal))
+                foreach (
+                    PropertyInfo property in item.GetType()
+                        .GetProperties(BindingFlags.Public | BindingFlags.Instance)
+                        .OrderBy(static p => p.Name, StringComparer.Ordinal)
+                )
                 {
                     text.Append(' ', depth).Append(property.Name).Append(": ");
                     Write(text, property.GetValue(item), depth + 2);

@@ -50,7 +50,11 @@ public sealed class NetworkContentTests
     {
         EncryptionKey[] keys =
         [
-            Key("networking:ipsec", 3), Key("networking:gossip", 1), Key("networking:ipsec", 1), Key("networking:ipsec", 2), Key("other", 4),
+            Key("networking:ipsec", 3),
+            Key("networking:gossip", 1),
+            Key("networking:ipsec", 1),
+            Key("networking:ipsec", 2),
+            Key("other", 4),
         ];
 
         // The second oldest key encrypts.
@@ -59,5 +63,10 @@ public sealed class NetworkContentTests
     }
 
     private static EncryptionKey Key(string subsystem, ulong time) =>
-        new() { Subsystem = subsystem, Key = ByteString.CopyFrom(new byte[16]), LamportTime = time };
+        new()
+        {
+            Subsystem = subsystem,
+            Key = ByteString.CopyFrom(new byte[16]),
+            LamportTime = time,
+        };
 }

@@ -29,7 +29,12 @@ public sealed class AgentExecTests
         Assert.NotNull(call.Messages[1].Response.Started);
 
         call.Requests.Send(new ExecRequest { Input = ByteString.CopyFromUtf8("ls") });
-        call.Requests.Send(new ExecRequest { TerminalSize = new TerminalSize { Rows = 50, Columns = 100 } });
+        call.Requests.Send(
+            new ExecRequest
+            {
+                TerminalSize = new TerminalSize { Rows = 50, Columns = 100 },
+            }
+        );
         call.Requests.Send(new ExecRequest { InputEnded = true });
         exec.Write("file-1");
         exec.Write("warning", LogStream.Stderr);
@@ -191,10 +196,17 @@ public sealed class AgentExecTests
         _world.Until(() => _manager.Execs.Count > before && _manager.Execs[^1].Messages.Count == 1, "the node to connect");
         FakeExecCall call = _manager.Execs[^1];
         Assert.Equal("e1", call.Messages[0].ExecId);
-        call.Requests.Send(new ExecRequest
-        {
-            Start = new ExecStart { TaskId = task, Command = { command }, TerminalSize = new TerminalSize { Rows = 24, Columns = 80 } },
-        });
+        call.Requests.Send(
+            new ExecRequest
+            {
+                Start = new ExecStart
+                {
+                    TaskId = task,
+                    Command = { command },
+                    TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
+                },
+            }
+        );
         return call;
     }
 }

@@ -37,7 +37,12 @@ public sealed class AgentUsageTests
         Assert.Equal(["t1", "t2"], _manager.UsageReports[1].Tasks.Select(static t => t.TaskId));
         Assert.Equal(
             (1_500_000_000L, 4096L, 0L),
-            (_manager.UsageReports[1].Tasks[0].NanoCpus, _manager.UsageReports[1].Tasks[0].MemoryBytes, _manager.UsageReports[1].Tasks[1].NanoCpus));
+            (
+                _manager.UsageReports[1].Tasks[0].NanoCpus,
+                _manager.UsageReports[1].Tasks[0].MemoryBytes,
+                _manager.UsageReports[1].Tasks[1].NanoCpus
+            )
+        );
         Assert.Equal(TimeSpan.FromSeconds(7), _manager.UsageReports[1].Tasks[1].ProcessorTime.ToTimeSpan());
     }
 
@@ -88,6 +93,6 @@ public sealed class AgentUsageTests
 
     private bool IsRunning(string task) => _manager.Session.Last(task)?.State == TaskState.Running;
 
-    private void Request(TimeSpan interval) => _manager.Requests!.Send(
-        new NodeRequest { MeasureUsage = new MeasureUsage { Interval = Duration.FromTimeSpan(interval) } });
+    private void Request(TimeSpan interval) =>
+        _manager.Requests!.Send(new NodeRequest { MeasureUsage = new MeasureUsage { Interval = Duration.FromTimeSpan(interval) } });
 }

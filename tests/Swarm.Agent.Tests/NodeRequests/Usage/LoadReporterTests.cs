@@ -56,8 +56,20 @@ public sealed class LoadReporterTests
         Assert.DoesNotContain(TooOld, _log.Events);
     }
 
-    private void RejectFirstReport() => _firstResponse.SetException(new RpcException(new Status(StatusCode.Unimplemented, "unknown service")));
+    private void RejectFirstReport() =>
+        _firstResponse.SetException(new RpcException(new Status(StatusCode.Unimplemented, "unknown service")));
 
-    private void SendList() => _manager.Requests!.Send(
-        new NodeRequest { ScaledServices = new ScaledServices { Services = { new ScaledService { ServiceId = "web", CountsConnections = true } } } });
+    private void SendList() =>
+        _manager.Requests!.Send(
+            new NodeRequest
+            {
+                ScaledServices = new ScaledServices
+                {
+                    Services =
+                    {
+                        new ScaledService { ServiceId = "web", CountsConnections = true },
+                    },
+                },
+            }
+        );
 }

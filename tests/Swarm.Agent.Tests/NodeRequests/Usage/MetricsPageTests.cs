@@ -30,15 +30,21 @@ public sealed class MetricsPageTests
     [InlineData("jobs{queue=\"mail\"}", 3.0)]
     [InlineData("jobs{queue=\"mail\",host=\"b\"}", 2.0)]
     [InlineData("jobs{queue=\"none\"}", null)]
-    public void Find_MetricWithLabels_AddsOnlyTheirSamples(string metric, double? sum) => Assert.Equal(
-        sum, MetricsPage.Find("jobs{queue=\"mail\"} 1\njobs{host=\"b\",queue=\"mail\"} 2\njobs{old_queue=\"mail\"} 4\njobs 8", metric).Sum);
+    public void Find_MetricWithLabels_AddsOnlyTheirSamples(string metric, double? sum) =>
+        Assert.Equal(
+            sum,
+            MetricsPage.Find("jobs{queue=\"mail\"} 1\njobs{host=\"b\",queue=\"mail\"} 2\njobs{old_queue=\"mail\"} 4\njobs 8", metric).Sum
+        );
 
     [Theory]
     [InlineData("http://[fe80::1]/")]
     [InlineData("http://169.254.169.254/")]
     [InlineData("http://[::ffff:169.254.169.254]/")]
-    public async Task Read_LinkLocalAddress_IsRejected(string url) => Assert.Contains(
-        "link-local", (await Assert.ThrowsAsync<HttpRequestException>(() => MetricsPage.ReadAsync(url, null, CancellationToken.None))).Message);
+    public async Task Read_LinkLocalAddress_IsRejected(string url) =>
+        Assert.Contains(
+            "link-local",
+            (await Assert.ThrowsAsync<HttpRequestException>(() => MetricsPage.ReadAsync(url, null, CancellationToken.None))).Message
+        );
 
     [Fact]
     public async Task Measure_PageWithTotals_ReportsGaugesRatesAndErrors()
@@ -62,8 +68,15 @@ public sealed class MetricsPageTests
             using TcpClient client = await server.AcceptTcpClientAsync().WaitAsync(TestLimits.Hang);
             using var request = new StreamReader(client.GetStream());
             Assert.Equal("GET /m HTTP/1.1", await request.ReadLineAsync());
-            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Length: {page.Length}\r\n\r\n{page}"));
-            return [.. Assert.Single(await measured).Values.Select(static v => v.Error.Length > 0 ? v.Error : FormattableString.Invariant($"{v.Value}"))];
+            await client
+                .GetStream()
+                .WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Length: {page.Length}\r\n\r\n{page}"));
+            return
+            [
+                .. Assert
+                    .Single(await measured)
+                    .Values.Select(static v => v.Error.Length > 0 ? v.Error : FormattableString.Invariant($"{v.Value}")),
+            ];
         }
     }
 }

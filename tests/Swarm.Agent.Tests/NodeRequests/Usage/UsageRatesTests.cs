@@ -40,8 +40,12 @@ public sealed class UsageRatesTests
         Assert.Equal((nanoCpus, after), (usage.NanoCpus, (int)usage.ProcessorTime.Seconds));
     }
 
-    private List<TaskUsage> Update(int second, params (string Task, int ProcessorSeconds)[] tasks) => _rates.Update(tasks.ToDictionary(
-        static t => t.Task,
-        t => (new TaskMeasurement(TimeSpan.FromSeconds(t.ProcessorSeconds), 1), Samples.Start.AddSeconds(second)),
-        StringComparer.Ordinal));
+    private List<TaskUsage> Update(int second, params (string Task, int ProcessorSeconds)[] tasks) =>
+        _rates.Update(
+            tasks.ToDictionary(
+                static t => t.Task,
+                t => (new TaskMeasurement(TimeSpan.FromSeconds(t.ProcessorSeconds), 1), Samples.Start.AddSeconds(second)),
+                StringComparer.Ordinal
+            )
+        );
 }

@@ -28,5 +28,10 @@ public sealed class TaskDependenciesTests
         return (secret.Id, secret.Spec.Data.ToStringUtf8());
     }
 
-    private static Secret Secret(string id, string data) => new() { Id = id, Spec = new SecretSpec { Data = ByteString.CopyFromUtf8(data) } };
+    private static Secret Secret(string id, string data) =>
+        new()
+        {
+            Id = id,
+            Spec = new SecretSpec { Data = ByteString.CopyFromUtf8(data) },
+        };
 }

@@ -23,7 +23,12 @@ public sealed class FileTaskStateStoreTests : IDisposable
         {
             Assert.Empty(await store.LoadAsync(Cancelled));
             TaskStateWrite[] first =
-                [Put("b", TaskState.Running), Put("a", null), Put("c", TaskState.Failed, assigned: false), Put("d", null)];
+            [
+                Put("b", TaskState.Running),
+                Put("a", null),
+                Put("c", TaskState.Failed, assigned: false),
+                Put("d", null),
+            ];
             TaskStateWrite[] second = [Put("b", TaskState.Complete), new("d", null), new("unknown", null)];
             await store.WriteAsync(first, Cancelled);
             await store.WriteAsync(second, Cancelled);

@@ -28,10 +28,13 @@ internal static class Composed
           site: { content: text }
         """;
 
-    public static Dictionary<string, string> Variables { get; } = new(StringComparer.Ordinal)
-    {
-        ["HOME"] = "/home/ann", ["TAG"] = "1.27", ["EMPTY"] = "",
-    };
+    public static Dictionary<string, string> Variables { get; } =
+        new(StringComparer.Ordinal)
+        {
+            ["HOME"] = "/home/ann",
+            ["TAG"] = "1.27",
+            ["EMPTY"] = "",
+        };
 
     /// <summary>Creates options for files in memory.</summary>
     /// <param name="files">The paths, relative to the directory, and the texts.</param>
@@ -42,8 +45,10 @@ internal static class Composed
         {
             Variables = Variables,
             Directory = Directory,
-            ReadFile = path => texts.TryGetValue(path, out string? text)
-                ? Encoding.UTF8.GetBytes(text) : throw new FileNotFoundException("Could not find file."),
+            ReadFile = path =>
+                texts.TryGetValue(path, out string? text)
+                    ? Encoding.UTF8.GetBytes(text)
+                    : throw new FileNotFoundException("Could not find file."),
         };
     }
 
@@ -64,7 +69,8 @@ internal static class Composed
 
     /// <summary>Reads the spec of a service.</summary>
     /// <param name="keys">The keys of the service.</param>
-    public static ServiceSpec Service(string keys, params (string Path, string Text)[] files) => Assert.Single(ReadService(keys, files).Services);
+    public static ServiceSpec Service(string keys, params (string Path, string Text)[] files) =>
+        Assert.Single(ReadService(keys, files).Services);
 
     /// <summary>Reads a file that is not valid.</summary>
     /// <returns>The error.</returns>

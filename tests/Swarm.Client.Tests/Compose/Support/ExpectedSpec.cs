@@ -9,11 +9,13 @@ namespace Swarm.Compose.Tests;
 /// <summary>Creates expected specs from JSON.</summary>
 internal static class ExpectedSpec
 {
-    private static readonly JsonParser _parser =
-        new(JsonParser.Settings.Default.WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor)));
+    private static readonly JsonParser _parser = new(
+        JsonParser.Settings.Default.WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor))
+    );
 
     /// <summary>The spec of the service <c>web</c> with only an image. <c>docker stack deploy</c> stores the same.</summary>
-    private static readonly ServiceSpec _smallest = Parse<ServiceSpec>("""
+    private static readonly ServiceSpec _smallest = Parse<ServiceSpec>(
+        """
         {
           "annotations": { "name": "st_web", "labels": { "com.docker.stack.namespace": "st", "com.docker.stack.image": "nginx" } },
           "task": {
@@ -25,7 +27,8 @@ internal static class ExpectedSpec
           "replicated": { "replicas": 1 },
           "endpoint": {}
         }
-        """);
+        """
+    );
 
     public static T Parse<T>(string json)
         where T : IMessage, new() => _parser.Parse<T>(json);

@@ -18,7 +18,10 @@ public sealed class TaskExecTests
         await using TestManager manager = await StartAsync();
         var options = new ExecOptions
         {
-            Terminal = new TerminalSize { Rows = 24, Columns = 80 }, Environment = ["A=1"], Directory = "/tmp", User = "me",
+            Terminal = new TerminalSize { Rows = 24, Columns = 80 },
+            Environment = ["A=1"],
+            Directory = "/tmp",
+            User = "me",
         };
         await using TaskExec exec = await manager.Client.Tasks.ExecAsync("t1", ["sh", "-c", "x"], options, Cancel);
         Assert.Null(exec.ExitCode);
@@ -35,10 +38,15 @@ public sealed class TaskExecTests
         Assert.Equal(
             new ExecStart
             {
-                TaskId = "t1", Command = { "sh", "-c", "x" }, Env = { "A=1" }, Dir = "/tmp", User = "me",
+                TaskId = "t1",
+                Command = { "sh", "-c", "x" },
+                Env = { "A=1" },
+                Dir = "/tmp",
+                User = "me",
                 TerminalSize = new TerminalSize { Rows = 24, Columns = 80 },
             },
-            _execs.Program);
+            _execs.Program
+        );
         Assert.Equal(132u, Assert.Single(_execs.Sizes).Columns);
     }
 
@@ -47,7 +55,9 @@ public sealed class TaskExecTests
     {
         await using TestManager manager = await StartAsync();
 
-        var e = await Assert.ThrowsAsync<SwarmException>(() => manager.Client.Tasks.ExecAsync("t1", ["missing"], cancellationToken: Cancel));
+        var e = await Assert.ThrowsAsync<SwarmException>(() =>
+            manager.Client.Tasks.ExecAsync("t1", ["missing"], cancellationToken: Cancel)
+        );
 
         Assert.Equal((SwarmErrorCode.FailedPrecondition, "command not found: missing"), (e.Code, e.Message));
     }

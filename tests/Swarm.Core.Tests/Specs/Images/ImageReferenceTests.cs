@@ -48,17 +48,20 @@ public class ImageReferenceTests
 
     [Fact]
     public void Parse_AnyText_IsReadOrRejectedAndReadsBackTheSame() =>
-        Gen.Char["abzAZ019._-/:@[]é \n"].Array[0, 60].Select(static chars => new string(chars)).Sample(static text =>
-        {
-            if (ImageReference.FindProblem(text) is not null)
+        Gen.Char["abzAZ019._-/:@[]é \n"]
+            .Array[0, 60]
+            .Select(static chars => new string(chars))
+            .Sample(static text =>
             {
-                return;
-            }
+                if (ImageReference.FindProblem(text) is not null)
+                {
+                    return;
+                }
 
-            Assert.True(ImageReference.IsValid(text));
-            ImageReference image = ImageReference.Parse(text);
+                Assert.True(ImageReference.IsValid(text));
+                ImageReference image = ImageReference.Parse(text);
 
-            Assert.Equal(image, ImageReference.Parse(image.Familiar));
-            Assert.Equal(image, ImageReference.Parse(image.Canonical));
-        });
+                Assert.Equal(image, ImageReference.Parse(image.Familiar));
+                Assert.Equal(image, ImageReference.Parse(image.Canonical));
+            });
 }

@@ -11,9 +11,10 @@ internal sealed class AcceptedDifferences
     private readonly Dictionary<string, string> _reasons;
 
     /// <summary>Reads a file. Lines that do not start with a number are comments.</summary>
-    public AcceptedDifferences(IEnumerable<string> lines) => _reasons = lines
-        .Where(static l => l.Length > 4 && char.IsAsciiDigit(l[0]))
-        .ToDictionary(static l => l[..3], static l => l[4..].Trim(), StringComparer.Ordinal);
+    public AcceptedDifferences(IEnumerable<string> lines) =>
+        _reasons = lines
+            .Where(static l => l.Length > 4 && char.IsAsciiDigit(l[0]))
+            .ToDictionary(static l => l[..3], static l => l[4..].Trim(), StringComparer.Ordinal);
 
     /// <summary>Gets the reason why a run may differ. Returns null if it must match.</summary>
     public string? Find(CapturedRun run) => _reasons.GetValueOrDefault(run.Id);

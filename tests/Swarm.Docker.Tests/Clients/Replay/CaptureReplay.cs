@@ -89,10 +89,12 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
 
         if (run.Has("worker"))
         {
-            await Eventually.TrueAsync(
-                $"{node.Name} is a worker",
-                async () => (await node.RunAsync($"curl -s -I --unix-socket '{node.Socket}' http://d/_ping"))
-                    .Output.Contains("active/worker", StringComparison.Ordinal));
+            await Eventually.TrueAsync($"{node.Name} is a worker", async () =>
+                (await node.RunAsync($"curl -s -I --unix-socket '{node.Socket}' http://d/_ping")).Output.Contains(
+                    "active/worker",
+                    StringComparison.Ordinal
+                )
+            );
         }
     }
 
@@ -114,9 +116,11 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             : Localize(command);
         return ClientProcess.Start(node.Script(script), Localize(run.Input), cluster.Directory, environment);
 
-        string Localize(string text) => Reference().Replace(text, match => _outputs.GetValueOrDefault(match.Groups[1].Value, "missing"))
-            .Replace("<socket>", node.Socket, StringComparison.Ordinal)
-            .Replace(RecordedDirectory, cluster.Directory, StringComparison.Ordinal);
+        string Localize(string text) =>
+            Reference()
+                .Replace(text, match => _outputs.GetValueOrDefault(match.Groups[1].Value, "missing"))
+                .Replace("<socket>", node.Socket, StringComparison.Ordinal)
+                .Replace(RecordedDirectory, cluster.Directory, StringComparison.Ordinal);
     }
 
     // When the runs were recorded, more time passed between them. So a run can be too early for the state that Docker had reached.
@@ -154,7 +158,10 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             ReplayedRun result = ReplayedRun.Compare(run, exitCode, Recorded(client.Output), Recorded(client.Error));
             return inTime || endsWithLines
                 ? result
-                : result with { Differences = [$"did not end within {limit.TotalSeconds} s", .. result.Differences] };
+                : result with
+                {
+                    Differences = [$"did not end within {limit.TotalSeconds} s", .. result.Differences],
+                };
         }
 
         string Recorded(string text) => text.Replace(cluster.Directory, RecordedDirectory, StringComparison.Ordinal);

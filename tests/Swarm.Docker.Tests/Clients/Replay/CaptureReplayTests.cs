@@ -23,12 +23,14 @@ public sealed class CaptureReplayTests
         ToolResult version = await Tool.RunProgramAsync("docker", null, "version", "--format", "{{.Client.Version}}");
         Assert.True(
             version.Output.StartsWith(RecordedVersion, StringComparison.Ordinal),
-            $"The runs were recorded with version {RecordedVersion}x of the docker command. This machine has {version.Output.Trim()}.");
+            $"The runs were recorded with version {RecordedVersion}x of the docker command. This machine has {version.Output.Trim()}."
+        );
         IReadOnlyList<CapturedRun> runs = CapturedRun.ReadAll(await File.ReadAllTextAsync(Path.Combine(Folder, "runs.txt")));
         var accepted = new AcceptedDifferences(await File.ReadAllLinesAsync(Path.Combine(Folder, "accepted.txt")));
 
-        await using ApiCluster cluster = await ApiCluster.StartAsync(
-            2, static n => n == 1 ? ["--generic-node-resources", "gpu=gpu-0,gpu=gpu-1,ssd=5"] : []);
+        await using ApiCluster cluster = await ApiCluster.StartAsync(2, static n =>
+            n == 1 ? ["--generic-node-resources", "gpu=gpu-0,gpu=gpu-1,ssd=5"] : []
+        );
         await using BadInputRegistry first = await StartRegistryAsync(cluster[1]);
         await using BadInputRegistry second = await StartRegistryAsync(cluster[2]);
         await using var replay = new CaptureReplay(cluster, Path.Combine(Folder, "files"), accepted);
@@ -39,14 +41,17 @@ public sealed class CaptureReplayTests
         string[] obsolete = [.. results.Where(r => r.Differences.Count == 0 && !accepted.CanMatch(r.Run)).Select(static r => r.Run.Id)];
         await File.WriteAllLinesAsync(
             Path.Combine(Tool.Root, "artifacts", "docker-cli-replay.txt"),
-            different.Select(r => $"{(accepted.Find(r.Run) is { } reason ? $"accepted: {reason}" : "UNEXPECTED")}\n{r}"));
+            different.Select(r => $"{(accepted.Find(r.Run) is { } reason ? $"accepted: {reason}" : "UNEXPECTED")}\n{r}")
+        );
         int matching = results.Count - different.Length;
         Console.WriteLine(
-            $"| docker command | {results.Count} recorded runs | {matching} match | {different.Length - unexpected.Length} differ as accepted |");
+            $"| docker command | {results.Count} recorded runs | {matching} match | {different.Length - unexpected.Length} differ as accepted |"
+        );
         Assert.Equal(runs.Count, results.Count);
         Assert.True(
             unexpected.Length == 0,
-            $"{unexpected.Length} runs differ. artifacts/docker-cli-replay.txt has all of them. The first:\n{string.Concat(unexpected.Take(20))}");
+            $"{unexpected.Length} runs differ. artifacts/docker-cli-replay.txt has all of them. The first:\n{string.Concat(unexpected.Take(20))}"
+        );
         Assert.True(obsolete.Length == 0, $"These runs match now. Remove them from accepted.txt: {string.Join(' ', obsolete)}");
     }
 
@@ -56,7 +61,8 @@ public sealed class CaptureReplayTests
         await node.SucceedAsync(
             $"printf 'FROM {PrivateEngine.Image}\\nSTOPSIGNAL SIGKILL\\nCMD [\"sh\"]\\n' | docker build -q -t busybox:local -",
             ("DOCKER_HOST", node.Engine.Endpoint.OriginalString),
-            ("DOCKER_BUILDKIT", "0"));
+            ("DOCKER_BUILDKIT", "0")
+        );
         return await BadInputRegistry.StartAsync(node.Engine, RegistryPort, locked: false, servesAllNames: true);
     }
 }

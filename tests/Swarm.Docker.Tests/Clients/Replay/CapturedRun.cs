@@ -14,7 +14,15 @@ namespace Swarm.DockerClients.Tests.Replay;
 /// <param name="Error">The error output.</param>
 /// <param name="ExitCode">The exit code.</param>
 internal sealed partial record CapturedRun(
-    string Id, IReadOnlyList<string> Flags, int Node, string Command, string Input, string Output, string Error, int ExitCode)
+    string Id,
+    IReadOnlyList<string> Flags,
+    int Node,
+    string Command,
+    string Input,
+    string Output,
+    string Error,
+    int ExitCode
+)
 {
     /// <summary>Gets whether more lines than the recorded ones are correct.</summary>
     public bool IsPartial => Has("cut") || Has("interrupt") || Find("until") is not null;
@@ -45,7 +53,8 @@ internal sealed partial record CapturedRun(
             Texts('<').TrimEnd('\n'),
             Texts('|'),
             Texts('!'),
-            int.TryParse(Texts('='), CultureInfo.InvariantCulture, out int code) ? code : 0);
+            int.TryParse(Texts('='), CultureInfo.InvariantCulture, out int code) ? code : 0
+        );
 
         // The first character shows the kind of a line. A space follows, unless the line is empty.
         string Texts(char kind) =>

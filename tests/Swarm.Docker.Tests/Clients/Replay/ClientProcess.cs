@@ -20,7 +20,10 @@ internal sealed partial class ClientProcess : IDisposable
     {
         _process = process;
         _ended = Task.WhenAll(
-            CopyAsync(process.StandardOutput, _output), CopyAsync(process.StandardError, _error), process.WaitForExitAsync());
+            CopyAsync(process.StandardOutput, _output),
+            CopyAsync(process.StandardError, _error),
+            process.WaitForExitAsync()
+        );
     }
 
     /// <summary>Gets the standard output until now.</summary>

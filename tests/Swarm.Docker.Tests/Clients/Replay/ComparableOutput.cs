@@ -24,25 +24,21 @@ internal static partial class ComparableOutput
             (@"\b[0-9a-f]{64}\b", "<id>"),
             (@"\b[0-9a-z]{25,26}\b", "<id>"),
             (@"(?<=^|\bI[Dd]: ""|\btick |\.)[0-9a-z]{12}(?= |@|""|$)", "<id>"),
-
             // The scheduler can select each node that fits.
             (@"@node\d", "@<node>"),
             (@"(?<=:\S+) node\d(?= (Running|Ready|Shutdown|Complete|Remove) )", " <node>"),
             (@"\b(New|Allocated|Assigned|Accepted|Preparing|Ready|Starting|Running) <ago>", "Active <ago>"),
             (@"\b(\d+\.\d+\.\d+)\.\d+(?=/\d+)", "$1.<n>"),
             (@"^\d+(?=/\d+:( |$))", "<n>"),
-
             // The reason of this project also names the missing resource. The docker command cuts off long reasons.
             (@"(?<=insufficient resources on \d+ nodes?)[:;].*…$", "…"),
             (@"(?<=insufficient resources on \d+ nodes?): [^;]*(?=; |\)""?$)", ""),
-
             // The machine and its engine.
             (@"\d+\.\d+\.\d+\+dfsg\d+", "<version>"),
             (@"(?i)docker/\S+ \(", "docker/<version> ("),
             (@"(EngineVersion: |\bCPUs: |Memory: (?=[\d.]+GiB))\S+", "$1<machine>"),
             (@"(\bIndex|\bPID|\btime|\btimeNano|Description\.Resources\.\w+|Descriptor\.size): \d+", "$1: <n>"),
             (@"(CertIssuerPublicKey|Issuer Public Key): \S+", "$1: <key>"),
-
             // A line with only a number is the version of an object.
             (@"^\d+$", "<n>"),
         }.Select(static p => (new Regex(p.Pattern, RegexOptions.CultureInvariant), p.Replacement)),
@@ -61,7 +57,8 @@ internal static partial class ComparableOutput
             "docker version" => lines.Where(static l => l.Contains("API version", StringComparison.Ordinal)),
             _ => lines,
         };
-        lines = lines.Select(line => Normalize(line, run.Has("moment")))
+        lines = lines
+            .Select(line => Normalize(line, run.Has("moment")))
             .Where(line => line.Length > 0 && !PluginList().IsMatch(line))
             .Where(line => !Progress().IsMatch(line) || (run.Has("interrupt") && ProgressOfTask().IsMatch(line)));
 
@@ -92,7 +89,9 @@ internal static partial class ComparableOutput
             return ReadJson(document, "");
         }
 
-        return Certificate().Replace(text, "<certificate>\n").Split('\n')
+        return Certificate()
+            .Replace(text, "<certificate>\n")
+            .Split('\n')
             .Select(static line => TryParse(line, out JsonElement record) ? string.Join("; ", ReadJson(record, "")) : line);
     }
 
@@ -104,7 +103,9 @@ internal static partial class ComparableOutput
         return
         [
             head[0],
-            .. head[1..].Where(static h => !ChangingHeader().IsMatch(h)).Select(static h => h.ToLowerInvariant())
+            .. head[1..]
+                .Where(static h => !ChangingHeader().IsMatch(h))
+                .Select(static h => h.ToLowerInvariant())
                 .Order(StringComparer.Ordinal),
             .. ReadText(text[end..].Trim('\n')),
         ];
@@ -125,12 +126,14 @@ internal static partial class ComparableOutput
             case JsonValueKind.Object when path.Length == 0 && element.TryGetProperty("DockerRootDir", out _):
                 return ReadJson(element.GetProperty("Swarm"), ".Swarm");
             case JsonValueKind.Object when element.EnumerateObject().Any():
-                return element.EnumerateObject()
+                return element
+                    .EnumerateObject()
                     .Where(static p => p.Name != "Plugins")
                     .SelectMany(p => ReadJson(p.Value, $"{path}.{p.Name}"));
             case JsonValueKind.Array when element.GetArrayLength() > 0:
                 // The server sorts many lists by ids, which are random. So lists of objects are compared without their order.
-                IEnumerable<string[]> items = element.EnumerateArray()
+                IEnumerable<string[]> items = element
+                    .EnumerateArray()
                     .Select(static item => ReadJson(item, "").Select(static line => Normalize(line, isMoment: false)).ToArray());
                 if (element[0].ValueKind == JsonValueKind.Object)
                 {

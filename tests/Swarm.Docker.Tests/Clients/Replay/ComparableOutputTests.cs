@@ -29,7 +29,8 @@ public sealed class ComparableOutputTests
         CapturedRun second = Runs[1];
         Assert.Equal(
             (2, "docker service create -d web", "input", "1/2: no suitable node\n", "an error\n", 130),
-            (second.Node, second.Command, second.Input, second.Output, second.Error, second.ExitCode));
+            (second.Node, second.Command, second.Input, second.Output, second.Error, second.ExitCode)
+        );
         Assert.True(second.Has("interrupt") && second.IsPartial);
         Assert.False(Runs[0].IsPartial);
     }
@@ -37,7 +38,8 @@ public sealed class ComparableOutputTests
     [Theory]
     [InlineData(
         "x415jowz39iu   web.1   busybox:local   node1   Running   Running 54 seconds ago",
-        "nsm51tv6r99s web.1 busybox:local node2 Running Starting 1 second ago")]
+        "nsm51tv6r99s web.1 busybox:local node2 Running Starting 1 second ago"
+    )]
     [InlineData("Created 2026-11-23T15:30:34.836143707Z", "Created 2027-01-01T00:00:00.1Z")]
     [InlineData("""[{"ID":"a","Version":{"Index":80}}]""", """[ { "ID": "a", "Version": { "Index": 7 } } ]""")]
     [InlineData("""[{"Name":"a"},{"Name":"b"}]""", """[{"Name":"b"},{"Name":"a"}]""")]
@@ -45,7 +47,8 @@ public sealed class ComparableOutputTests
     [InlineData("1/2:\n2/2:\noverall progress: 0 out of 2 tasks\nverify: Service web converged", "verify: Service web converged")]
     [InlineData(
         "\"no suitable node (insufficient resources on 1 node; host-mode port already in use on 1 node)\"",
-        "\"no suitable node (insufficient resources on 1 node: ssd (1 needed, none free); host-mode port already in use on 1 node)\"")]
+        "\"no suitable node (insufficient resources on 1 node: ssd (1 needed, none free); host-mode port already in use on 1 node)\""
+    )]
     [InlineData("(insufficient resources on 2 nodes)", "(insufficient resources on 2 nodes: ssd (1 needed, none free))")]
     [InlineData("(insufficient resources on 1 node; host-mode port…", "(insufficient resources on 1 node: ssd (1 needed, none…")]
     [InlineData("491", "313")]

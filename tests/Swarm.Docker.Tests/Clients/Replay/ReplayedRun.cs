@@ -25,8 +25,7 @@ internal sealed record ReplayedRun(CapturedRun Run, IReadOnlyList<string> Differ
         !ComparableOutput.Create(run, run.Output).Except(ComparableOutput.Create(run, output)).Any()
         && !ComparableOutput.Create(run, run.Error).Except(ComparableOutput.Create(run, error)).Any();
 
-    public override string ToString() =>
-        $"#{Run.Id} $ {Run.Command}\n" + string.Concat(Differences.Select(static d => $"    {d}\n"));
+    public override string ToString() => $"#{Run.Id} $ {Run.Command}\n" + string.Concat(Differences.Select(static d => $"    {d}\n"));
 
     private static IEnumerable<string> Compare(CapturedRun run, string recorded, string repeated)
     {

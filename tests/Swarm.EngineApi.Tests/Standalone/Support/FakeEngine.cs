@@ -56,28 +56,32 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
-        builder.WebHost.UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _port, listen =>
-        {
-            if (Tls is not null)
-            {
-                listen.UseHttps(Tls);
-            }
-        }));
+        builder
+            .WebHost.UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, _port, listen =>
+                {
+                    if (Tls is not null)
+                    {
+                        listen.UseHttps(Tls);
+                    }
+                }));
         _app = builder.Build();
-        _app.Use(async (http, next) =>
-        {
-            string path = http.Request.Path.Value!;
-            Requests.Enqueue($"{http.Request.Method} {path}{Uri.UnescapeDataString(http.Request.QueryString.Value!)}");
-            http.Request.Path = path.StartsWith("/v1.", StringComparison.Ordinal) ? path[path.IndexOf('/', 1)..] : path;
-            if (Rejects?.Invoke(http.Request.Path.Value!) == true)
+        _app.Use(
+            async (http, next) =>
             {
-                http.Response.StatusCode = StatusCodes.Status500InternalServerError;
-                await http.Response.WriteAsync("""{"message":"rejected by the test"}""", http.RequestAborted);
-                return;
-            }
+                string path = http.Request.Path.Value!;
+                Requests.Enqueue($"{http.Request.Method} {path}{Uri.UnescapeDataString(http.Request.QueryString.Value!)}");
+                http.Request.Path = path.StartsWith("/v1.", StringComparison.Ordinal) ? path[path.IndexOf('/', 1)..] : path;
+                if (Rejects?.Invoke(http.Request.Path.Value!) == true)
+                {
+                    http.Response.StatusCode = StatusCodes.Status500InternalServerError;
+                    await http.Response.WriteAsync("""{"message":"rejected by the test"}""", http.RequestAborted);
+                    return;
+                }
 
-            await next(http);
-        });
+                await next(http);
+            }
+        );
         _app.UseRouting();
         FakeEngineRoutes.Map(_app, this);
         await _app.StartAsync(TestContext.Current.CancellationToken);
@@ -120,7 +124,8 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
     }
 
     /// <summary>Finds a container by id, name or start of the id.</summary>
-    public JsonObject? Find(string reference) => Containers.GetValueOrDefault(reference)
+    public JsonObject? Find(string reference) =>
+        Containers.GetValueOrDefault(reference)
         ?? Containers.Values.FirstOrDefault(c => c.GetText("Name") == $"/{reference}")
         ?? Containers.FirstOrDefault(c => c.Key.StartsWith(reference, StringComparison.Ordinal)).Value;
 
@@ -133,7 +138,11 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
             {
                 ["Type"] = "container",
                 ["Action"] = action,
-                ["Actor"] = new JsonObject { ["ID"] = id, ["Attributes"] = new JsonObject { ["name"] = id } },
+                ["Actor"] = new JsonObject
+                {
+                    ["ID"] = id,
+                    ["Attributes"] = new JsonObject { ["name"] = id },
+                },
                 ["timeNano"] = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).Ticks * 100,
             }.ToJsonString();
             _streams.ForEach(s => s.Send(line));
@@ -160,5 +169,10 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
     }
 
     private static JsonObject CreateObject(string objectName) =>
-        new() { [nameof(Name)] = objectName, ["Id"] = $"id-{objectName}", ["Scope"] = "local" };
+        new()
+        {
+            [nameof(Name)] = objectName,
+            ["Id"] = $"id-{objectName}",
+            ["Scope"] = "local",
+        };
 }

@@ -34,64 +34,89 @@ internal static class FakeEngineRoutes
 
     private static void MapContainers(IEndpointRouteBuilder routes, FakeEngine engine)
     {
-        routes.MapGet("/containers/json", http => WriteAsync(http, engine.Use(() => engine.Containers.Values
-            .Where(c => http.Request.Query["all"] == "1" || c["State"].GetText("Status") == "running")
-            .Select(static c => (JsonNode?)new JsonObject
-            {
-                ["Id"] = c.GetText("Id"),
-                ["Names"] = new JsonArray([c.GetText("Name")]),
-                ["Created"] = 1,
-                ["State"] = c["State"].GetText("Status"),
-            }).ToJson())));
+        routes.MapGet("/containers/json", http => WriteAsync(
+                http,
+                engine.Use(() =>
+                    engine
+                        .Containers.Values.Where(c => http.Request.Query["all"] == "1" || c["State"].GetText("Status") == "running")
+                        .Select(static c =>
+                            (JsonNode?)
+                                new JsonObject
+                                {
+                                    ["Id"] = c.GetText("Id"),
+                                    ["Names"] = new JsonArray([c.GetText("Name")]),
+                                    ["Created"] = 1,
+                                    ["State"] = c["State"].GetText("Status"),
+                                }
+                        )
+                        .ToJson()
+                )
+            ));
         routes.MapPost("/containers/create", async http =>
         {
             JsonNode body = (await JsonNode.ParseAsync(http.Request.Body, cancellationToken: http.RequestAborted))!;
             string id = engine.Images.ContainsKey(body.GetText("Image"))
                 ? engine.Create(http.Request.Query["name"].ToString() is { Length: > 0 } name ? name : "eager_tesla", body)
                 : "";
-            await (id.Length > 0
-                ? WriteAsync(http, new JsonObject { ["Id"] = id, ["Warnings"] = new JsonArray() }, 201)
-                : FailAsync(http, 404, $"No such image: {body.GetText("Image")}"));
+            await (
+                id.Length > 0
+                    ? WriteAsync(http, new JsonObject { ["Id"] = id, ["Warnings"] = new JsonArray() }, 201)
+                    : FailAsync(http, 404, $"No such image: {body.GetText("Image")}")
+            );
         });
         routes.MapGet("/containers/{id}/json", http => RunAsync(http, engine, static container => container.ToJsonString()));
-        routes.MapGet("/containers/{id}/logs", http => RunAsync(
-            http, engine, container => $"{container.GetText("Name")} on {engine.Name}"));
+        routes.MapGet("/containers/{id}/logs", http =>
+            RunAsync(http, engine, container => $"{container.GetText("Name")} on {engine.Name}")
+        );
         routes.MapPost("/containers/{id}/start", http => RunAsync(http, engine, container =>
-        {
-            container["State"]!["Status"] = "running";
-            engine.Publish("start", container.GetText("Id"));
-            return "";
-        }));
+            {
+                container["State"]!["Status"] = "running";
+                engine.Publish("start", container.GetText("Id"));
+                return "";
+            }));
         routes.MapPost("/containers/{id}/rename", http => RunAsync(http, engine, container =>
-        {
-            container["Name"] = $"/{http.Request.Query["name"]}";
-            engine.Publish("rename", container.GetText("Id"));
-            return "";
-        }));
+            {
+                container["Name"] = $"/{http.Request.Query["name"]}";
+                engine.Publish("rename", container.GetText("Id"));
+                return "";
+            }));
         routes.MapDelete("/containers/{id}", http => RunAsync(http, engine, container =>
-        {
-            engine.Containers.TryRemove(container.GetText("Id"), out _);
-            engine.Publish("destroy", container.GetText("Id"));
-            return "";
-        }));
-        routes.MapPost("/containers/prune", http => WriteAsync(
-            http, new JsonObject { ["ContainersDeleted"] = new JsonArray([engine.Name]), ["SpaceReclaimed"] = 10 }));
+            {
+                engine.Containers.TryRemove(container.GetText("Id"), out _);
+                engine.Publish("destroy", container.GetText("Id"));
+                return "";
+            }));
+        routes.MapPost("/containers/prune", http =>
+            WriteAsync(http, new JsonObject { ["ContainersDeleted"] = new JsonArray([engine.Name]), ["SpaceReclaimed"] = 10 })
+        );
 
         // The id of an exec instance starts with the last letter of the engine's name.
-        routes.MapGet("/exec/{id}/json", http => Get(http, "id")[0] == engine.Name[^1]
-            ? WriteAsync(http, new JsonObject { ["ID"] = Get(http, "id") })
-            : FailAsync(http, 404, $"No such exec instance: {Get(http, "id")}"));
+        routes.MapGet("/exec/{id}/json", http =>
+            Get(http, "id")[0] == engine.Name[^1]
+                ? WriteAsync(http, new JsonObject { ["ID"] = Get(http, "id") })
+                : FailAsync(http, 404, $"No such exec instance: {Get(http, "id")}")
+        );
         routes.MapPost("/exec/{id}/start", http => http.Response.WriteAsync($"output from {engine.Name}", http.RequestAborted));
     }
 
     private static void MapImages(IEndpointRouteBuilder routes, FakeEngine engine)
     {
-        routes.MapGet("/images/json", http => WriteAsync(http, engine.Images
-            .Select(static i => new JsonObject { ["Id"] = i.Value, ["RepoTags"] = new JsonArray([i.Key]), ["Created"] = 1 })
-            .ToJson()));
-        routes.MapGet("/images/{name}/json", http => engine.Images.TryGetValue(Get(http, "name"), out string? id)
-            ? WriteAsync(http, new JsonObject { ["Id"] = id })
-            : FailAsync(http, 404, $"No such image: {Get(http, "name")}"));
+        routes.MapGet("/images/json", http => WriteAsync(
+                http,
+                engine
+                    .Images.Select(static i => new JsonObject
+                    {
+                        ["Id"] = i.Value,
+                        ["RepoTags"] = new JsonArray([i.Key]),
+                        ["Created"] = 1,
+                    })
+                    .ToJson()
+            ));
+        routes.MapGet("/images/{name}/json", http =>
+            engine.Images.TryGetValue(Get(http, "name"), out string? id)
+                ? WriteAsync(http, new JsonObject { ["Id"] = id })
+                : FailAsync(http, 404, $"No such image: {Get(http, "name")}")
+        );
         routes.MapGet("/images/{name}/get", http => http.Response.WriteAsync(Get(http, "name"), http.RequestAborted));
         routes.MapPost("/images/load", async http =>
         {
@@ -111,11 +136,14 @@ internal static class FakeEngineRoutes
             engine.Images[image] = "sha256:3";
             await http.Response.WriteAsync(
                 $$"""{"status":"Pulling from {{image}}","id":"latest"}""" + "\n" + """{"status":"Status: Downloaded newer image"}""" + "\n",
-                http.RequestAborted);
+                http.RequestAborted
+            );
         });
-        routes.MapDelete("/images/{name}", http => engine.Images.TryRemove(Get(http, "name"), out _)
-            ? WriteAsync(http, new JsonArray([new JsonObject { ["Untagged"] = Get(http, "name") }]))
-            : FailAsync(http, 404, $"No such image: {Get(http, "name")}"));
+        routes.MapDelete("/images/{name}", http =>
+            engine.Images.TryRemove(Get(http, "name"), out _)
+                ? WriteAsync(http, new JsonArray([new JsonObject { ["Untagged"] = Get(http, "name") }]))
+                : FailAsync(http, 404, $"No such image: {Get(http, "name")}")
+        );
     }
 
     private static void MapObjects(
@@ -123,12 +151,13 @@ internal static class FakeEngineRoutes
         FakeEngine engine,
         string path,
         ConcurrentDictionary<string, JsonObject> objects,
-        Func<JsonArray, JsonNode> describe)
+        Func<JsonArray, JsonNode> describe
+    )
     {
         routes.MapGet(path, http => WriteAsync(http, describe(objects.Values.ToJson())));
-        routes.MapGet(path + "/{name}", http => Find(objects, Get(http, "name")) is { } found
-            ? WriteAsync(http, found)
-            : FailAsync(http, 404, $"{Get(http, "name")} not found"));
+        routes.MapGet(path + "/{name}", http =>
+            Find(objects, Get(http, "name")) is { } found ? WriteAsync(http, found) : FailAsync(http, 404, $"{Get(http, "name")} not found")
+        );
         routes.MapPost(path + "/create", async http =>
         {
             JsonNode body = (await JsonNode.ParseAsync(http.Request.Body, cancellationToken: http.RequestAborted))!;

@@ -41,7 +41,10 @@ public sealed class AnonymousCallerTests
         using var client = new AnonymousClient(server);
         for (int i = 0; i < 3; i++)
         {
-            Assert.Equal(PermissionDenied, await client.StartCallAsync(ManagerMethod).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken));
+            Assert.Equal(
+                PermissionDenied,
+                await client.StartCallAsync(ManagerMethod).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken)
+            );
         }
 
         Assert.False(client.Ended.IsCompleted);
@@ -88,7 +91,10 @@ public sealed class AnonymousCallerTests
     {
         await using RpcServer server = await ServeAsync();
         using var client = new AnonymousClient(server, _cluster.Issue("w1", NodeRole.Worker));
-        Assert.Equal(PermissionDenied, await client.StartCallAsync(ManagerMethod).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken));
+        Assert.Equal(
+            PermissionDenied,
+            await client.StartCallAsync(ManagerMethod).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken)
+        );
     }
 
     [Fact]
@@ -99,7 +105,8 @@ public sealed class AnonymousCallerTests
         using var worker = new AnonymousClient(server, _cluster.Issue("w1", NodeRole.Worker));
         foreach (AnonymousClient client in new[] { anonymous, worker })
         {
-            string result = await client.StartCallAsync("/swarm.ext.v9.Future/Method", announced: 10)
+            string result = await client
+                .StartCallAsync("/swarm.ext.v9.Future/Method", announced: 10)
                 .WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
             Assert.Equal(Unimplemented, result);
         }
@@ -135,7 +142,8 @@ public sealed class AnonymousCallerTests
     {
         await using RpcServer server = await ServeAsync();
         using var client = new AnonymousClient(server);
-        string result = await client.StartCallAsync(JoinMethod, announced: 1024 * 1024, sent: 64 * 1024)
+        string result = await client
+            .StartCallAsync(JoinMethod, announced: 1024 * 1024, sent: 64 * 1024)
             .WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.Equal(ResourceExhausted, result);
     }
@@ -182,7 +190,9 @@ public sealed class AnonymousCallerTests
             }
 
             await using IRpcConnection node = TestCluster.Connect(
-                server, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker))));
+                server,
+                RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
+            );
             Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(node, WorkerMethod), StringComparison.Ordinal);
         }
         finally
@@ -194,11 +204,17 @@ public sealed class AnonymousCallerTests
     [Fact]
     public void Options_OutOfRange_AreRejected()
     {
-        foreach (Action<AnonymousCallerLimits> set in new Action<AnonymousCallerLimits>[]
-        {
-            l => l.MaxConnections = 0, l => l.MaxCallsPerConnection = 0, l => l.MaxRejectedCalls = 0, l => l.MaxRequestSize = 10, l => l.MinRequestRate = 0,
-            l => l.CallTimeout = TimeSpan.Zero,
-        })
+        foreach (
+            Action<AnonymousCallerLimits> set in new Action<AnonymousCallerLimits>[]
+            {
+                l => l.MaxConnections = 0,
+                l => l.MaxCallsPerConnection = 0,
+                l => l.MaxRejectedCalls = 0,
+                l => l.MaxRequestSize = 10,
+                l => l.MinRequestRate = 0,
+                l => l.CallTimeout = TimeSpan.Zero,
+            }
+        )
         {
             var options = new RpcServerOptions { RemoteAddress = "127.0.0.1:0" };
             options.Validate();
@@ -210,8 +226,11 @@ public sealed class AnonymousCallerTests
     /// <summary>Sends the request of a unary method, but never ends the stream.</summary>
     private static async Task<StatusCode> SendWithoutEndAsync(IRpcConnection connection)
     {
-        using AsyncDuplexStreamingCall<byte[], byte[]> call =
-            connection.Invoker.AsyncDuplexStreamingCall(TestCluster.MethodOf(JoinMethod), null, new CallOptions());
+        using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(
+            TestCluster.MethodOf(JoinMethod),
+            null,
+            new CallOptions()
+        );
         var e = await Assert.ThrowsAsync<RpcException>(async () =>
         {
             await call.RequestStream.WriteAsync([], TestContext.Current.CancellationToken);

@@ -70,7 +70,8 @@ internal sealed class AnonymousClient : IDisposable
                     : SslStreamCertificateContext.Create(certificate, null, offline: true),
                 RemoteCertificateValidationCallback = static (_, _, _, _) => true,
             },
-            cancellationToken);
+            cancellationToken
+        );
         return tls;
     }
 

@@ -30,36 +30,45 @@ public class AuthorityRewriterTests
         Assert.Equal(bad, AuthorityRewriter.IsInvalid(Encoding.ASCII.GetBytes(authority)));
 
     [Fact]
-    public void Push_PaddingPriorityContinuationsAndCuts_ChangeNothingButTheAuthority() => Gen.Select(
-        Gen.Select(Gen.Int[0, 400], Gen.Int[0, 60], Gen.Bool, Gen.Bool, Gen.Int[1, 5]).Array[1, 4], Gen.Int[1, 200], Gen.Byte.Array[0, 100])
-        .Sample((requests, cut, data) =>
-        {
-            var stream = new ArrayBufferWriter<byte>();
-            stream.Write(Preface);
-            Write(stream, new Frame(Settings, 0, 0, [0, 1, 0, 0, 16, 0]));
-            uint id = 1;
-            foreach ((int length, int padding, bool priority, bool huffman, int chunks) in requests)
-            {
-                WriteHeaders(stream, id, Block(length, huffman, id > 1), padding, priority, chunks);
-                Write(stream, new Frame(Data, 1, id, data));
-                id += 2;
-            }
+    public void Push_PaddingPriorityContinuationsAndCuts_ChangeNothingButTheAuthority() =>
+        Gen.Select(
+                Gen.Select(Gen.Int[0, 400], Gen.Int[0, 60], Gen.Bool, Gen.Bool, Gen.Int[1, 5]).Array[1, 4],
+                Gen.Int[1, 200],
+                Gen.Byte.Array[0, 100]
+            )
+            .Sample(
+                (requests, cut, data) =>
+                {
+                    var stream = new ArrayBufferWriter<byte>();
+                    stream.Write(Preface);
+                    Write(stream, new Frame(Settings, 0, 0, [0, 1, 0, 0, 16, 0]));
+                    uint id = 1;
+                    foreach ((int length, int padding, bool priority, bool huffman, int chunks) in requests)
+                    {
+                        WriteHeaders(stream, id, Block(length, huffman, id > 1), padding, priority, chunks);
+                        Write(stream, new Frame(Data, 1, id, data));
+                        id += 2;
+                    }
 
-            List<Frame> frames = Pass(stream.WrittenSpan, cut);
-            var decoder = new HpackDecoder(0, 1 << 20);
-            uint next = 1;
-            foreach (Frame frame in frames.Where(f => f.Type == Headers))
-            {
-                string text = HpackTests.Text(decoder.Decode(frame.Payload));
-                Assert.Equal($":method: POST, :authority: localhost, x-long: {new string('v', requests[next / 2].Item1)}", text);
-                Assert.Equal((next, (byte)4), (frame.Stream, frame.Flags));
-                next += 2;
-            }
+                    List<Frame> frames = Pass(stream.WrittenSpan, cut);
+                    var decoder = new HpackDecoder(0, 1 << 20);
+                    uint next = 1;
+                    foreach (Frame frame in frames.Where(f => f.Type == Headers))
+                    {
+                        string text = HpackTests.Text(decoder.Decode(frame.Payload));
+                        Assert.Equal($":method: POST, :authority: localhost, x-long: {new string('v', requests[next / 2].Item1)}", text);
+                        Assert.Equal((next, (byte)4), (frame.Stream, frame.Flags));
+                        next += 2;
+                    }
 
-            Assert.Equal(id, next);
-            Assert.Equal(requests.Length, frames.Count(f => f.Type == Data && f.Payload.AsSpan().SequenceEqual(data) && f.Flags == 1));
-            Assert.Single(frames, f => f.Type == Settings && f.Payload.Length == 6);
-        });
+                    Assert.Equal(id, next);
+                    Assert.Equal(
+                        requests.Length,
+                        frames.Count(f => f.Type == Data && f.Payload.AsSpan().SequenceEqual(data) && f.Flags == 1)
+                    );
+                    Assert.Single(frames, f => f.Type == Settings && f.Payload.Length == 6);
+                }
+            );
 
     [Fact]
     public void Push_GoodAuthorityAndOtherHeaders_StayAsTheyAre()
@@ -115,12 +124,12 @@ public class AuthorityRewriterTests
             [new Frame(Headers, 0, 1, new byte[16_384]), .. Enumerable.Repeat(new Frame(Continuation, 0, 1, new byte[16_384]), 4)],
         ];
         Assert.All(bad, frames => Assert.Throws<HpackException>(() =>
-        {
-            var stream = new ArrayBufferWriter<byte>();
-            stream.Write(Preface);
-            Array.ForEach(frames, f => Write(stream, f));
-            Pass(stream.WrittenSpan, 1000);
-        }));
+            {
+                var stream = new ArrayBufferWriter<byte>();
+                stream.Write(Preface);
+                Array.ForEach(frames, f => Write(stream, f));
+                Pass(stream.WrittenSpan, 1000);
+            }));
     }
 
     // The first request adds the authority to the table. Later requests refer to the table entry.
@@ -216,7 +225,9 @@ public class AuthorityRewriterTests
         while (!passed.IsEmpty)
         {
             int length = (passed[0] << 16) | (passed[1] << 8) | passed[2];
-            frames.Add(new Frame(passed[3], passed[4], BinaryPrimitives.ReadUInt32BigEndian(passed[5..]), passed.Slice(9, length).ToArray()));
+            frames.Add(
+                new Frame(passed[3], passed[4], BinaryPrimitives.ReadUInt32BigEndian(passed[5..]), passed.Slice(9, length).ToArray())
+            );
             passed = passed[(9 + length)..];
         }
 

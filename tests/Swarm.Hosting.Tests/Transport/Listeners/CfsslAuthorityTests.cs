@@ -19,11 +19,13 @@ public sealed class CfsslAuthorityTests
         await using ExternalCaServer server = await ExternalCaServer.StartAsync(_root);
         CertificateKeyPair request = Issuer.CreateRequest();
 
-        ByteString certificate = await Authority(NodeRole.Manager).SignAsync(
-            server.Address,
-            _root.CertificatePem,
-            ExternalCertificateRequest.ForNode(request.CertificatePem, "n1", NodeRole.Manager, "c1"),
-            TestContext.Current.CancellationToken);
+        ByteString certificate = await Authority(NodeRole.Manager)
+            .SignAsync(
+                server.Address,
+                _root.CertificatePem,
+                ExternalCertificateRequest.ForNode(request.CertificatePem, "n1", NodeRole.Manager, "c1"),
+                TestContext.Current.CancellationToken
+            );
 
         Issuer.Verify(certificate, _root.CertificatePem, DateTimeOffset.UtcNow);
         var node = NodeCredentials.Create(Issuer, new CertificateKeyPair(certificate, request.KeyPem), _root.CertificatePem);
@@ -35,14 +37,21 @@ public sealed class CfsslAuthorityTests
     {
         await using ExternalCaServer server = await ExternalCaServer.StartAsync(_root);
         CertificateKeyPair next = Issuer.CreateRoot(DateTimeOffset.UtcNow);
-        NodeCredentials node = new ClusterCa(Issuer, next)
-            .IssueCredentials("n1", NodeRole.Worker, "c1", TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
+        NodeCredentials node = new ClusterCa(Issuer, next).IssueCredentials(
+            "n1",
+            NodeRole.Worker,
+            "c1",
+            TimeSpan.FromDays(1),
+            DateTimeOffset.UtcNow
+        );
 
-        ByteString cross = await Authority(NodeRole.Manager).SignAsync(
-            server.Address,
-            _root.CertificatePem,
-            new ExternalCertificateRequest(Issuer.CreateAuthorityRequest(next), null, [], IsAuthority: true),
-            TestContext.Current.CancellationToken);
+        ByteString cross = await Authority(NodeRole.Manager)
+            .SignAsync(
+                server.Address,
+                _root.CertificatePem,
+                new ExternalCertificateRequest(Issuer.CreateAuthorityRequest(next), null, [], IsAuthority: true),
+                TestContext.Current.CancellationToken
+            );
 
         Issuer.Verify(ByteString.CopyFrom([.. node.Pair.CertificatePem, .. cross]), _root.CertificatePem, DateTimeOffset.UtcNow);
     }
@@ -64,8 +73,9 @@ public sealed class CfsslAuthorityTests
     {
         await using ExternalCaServer server = await ExternalCaServer.StartAsync(Issuer.CreateRoot(DateTimeOffset.UtcNow));
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => Authority(NodeRole.Manager).CheckAsync(
-            server.Address, _root.CertificatePem, TestContext.Current.CancellationToken));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+            Authority(NodeRole.Manager).CheckAsync(server.Address, _root.CertificatePem, TestContext.Current.CancellationToken)
+        );
 
         Assert.Contains("cannot trust the external certificate authority", error.Message, StringComparison.Ordinal);
     }
@@ -81,11 +91,16 @@ public sealed class CfsslAuthorityTests
         Assert.Equal(SwarmErrorCode.Unavailable, (await FailAsync(address, NodeRole.Manager)).Code);
     }
 
-    private Task<SwarmException> FailAsync(Uri address, NodeRole caller) => Assert.ThrowsAsync<SwarmException>(() => Authority(caller).SignAsync(
-        address,
-        _root.CertificatePem,
-        ExternalCertificateRequest.ForNode(Issuer.CreateRequest().CertificatePem, "n1", NodeRole.Worker, "c1"),
-        TestContext.Current.CancellationToken));
+    private Task<SwarmException> FailAsync(Uri address, NodeRole caller) =>
+        Assert.ThrowsAsync<SwarmException>(() =>
+            Authority(caller)
+                .SignAsync(
+                    address,
+                    _root.CertificatePem,
+                    ExternalCertificateRequest.ForNode(Issuer.CreateRequest().CertificatePem, "n1", NodeRole.Worker, "c1"),
+                    TestContext.Current.CancellationToken
+                )
+        );
 
     private CfsslAuthority Authority(NodeRole role)
     {

@@ -58,7 +58,8 @@ public sealed class ConnectionTests
     {
         using var taken = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         taken.Bind(new IPEndPoint(IPAddress.Loopback, 0));
-        await using IRpcConnection connection = new GrpcTransport().CreateConnector(RpcTrust.Unverified)
+        await using IRpcConnection connection = new GrpcTransport()
+            .CreateConnector(RpcTrust.Unverified)
             .Connect(taken.LocalEndPoint!.ToString()!, SwarmRoleNames.Manager);
         await FailsAsync(connection, SwarmErrorCode.Unavailable, "cannot connect to 127.0.0.1");
     }
@@ -70,7 +71,8 @@ public sealed class ConnectionTests
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         silent.Listen();
         await using IRpcConnection connection = new GrpcTransport(new RpcClientOptions { ConnectTimeout = TimeSpan.FromMilliseconds(50) })
-            .CreateConnector(RpcTrust.Unverified).Connect(silent.LocalEndPoint!.ToString()!, SwarmRoleNames.Manager);
+            .CreateConnector(RpcTrust.Unverified)
+            .Connect(silent.LocalEndPoint!.ToString()!, SwarmRoleNames.Manager);
         await FailsAsync(connection, SwarmErrorCode.Unavailable, "no response from 127.0.0.1");
     }
 
@@ -82,12 +84,15 @@ public sealed class ConnectionTests
         await using RpcServer server = await _cluster.ServeAsync(credentials: own);
         own.Replace(next.Issue("manager1", NodeRole.Manager));
 
-        NodeCredentials stale = _cluster.Foreign(_cluster.Ca, "w", NodeRole.Worker)
+        NodeCredentials stale = _cluster
+            .Foreign(_cluster.Ca, "w", NodeRole.Worker)
             .WithRoot(OperatingSystemCertificateIssuer.Instance, next.Ca.CertificatePem);
         await using IRpcConnection rejected = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(stale)));
         await FailsAsync(rejected, SwarmErrorCode.Unauthenticated, "rejected this node's certificate", WorkerMethod);
         await using IRpcConnection taken = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(next.Issue("w", NodeRole.Worker))));
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(next.Issue("w", NodeRole.Worker)))
+        );
         Assert.StartsWith("Worker|w|", await TestCluster.CallAsync(taken, WorkerMethod), StringComparison.Ordinal);
     }
 
@@ -102,17 +107,24 @@ public sealed class ConnectionTests
             NodeCredentials plain = renewed.IssueCredentials(id, role, TestCluster.Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
             ByteString chain = ByteString.CopyFrom([.. plain.Pair.CertificatePem, .. cross]);
             return NodeCredentials.Create(
-                OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(chain, plain.Pair.KeyPem), _cluster.Ca.CertificatePem);
+                OperatingSystemCertificateIssuer.Instance,
+                new CertificateKeyPair(chain, plain.Pair.KeyPem),
+                _cluster.Ca.CertificatePem
+            );
         }
 
         await using RpcServer rotated = await _cluster.ServeAsync(credentials: new NodeCredentialsSource(Rotated("m", NodeRole.Manager)));
         await using IRpcConnection toRotated = TestCluster.Connect(
-            rotated, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w", NodeRole.Worker))));
+            rotated,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w", NodeRole.Worker)))
+        );
         Assert.StartsWith("Worker|w|", await TestCluster.CallAsync(toRotated, WorkerMethod), StringComparison.Ordinal);
 
         await using RpcServer plainServer = await _cluster.ServeAsync();
         await using IRpcConnection fromRotated = TestCluster.Connect(
-            plainServer, RpcTrust.Mutual(new NodeCredentialsSource(Rotated("w2", NodeRole.Worker))));
+            plainServer,
+            RpcTrust.Mutual(new NodeCredentialsSource(Rotated("w2", NodeRole.Worker)))
+        );
         Assert.StartsWith("Worker|w2|", await TestCluster.CallAsync(fromRotated, WorkerMethod), StringComparison.Ordinal);
     }
 
@@ -121,20 +133,33 @@ public sealed class ConnectionTests
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.IsBlacklisted = static id => id == "removed");
         Metadata Origin(CallerRole role, string id) =>
-            ForwardedIdentity.Write(new CallerIdentity(role, id, role == CallerRole.None ? "" : TestCluster.Id, "10.0.0.9:1234"), "10.0.0.1:4242");
+            ForwardedIdentity.Write(
+                new CallerIdentity(role, id, role == CallerRole.None ? "" : TestCluster.Id, "10.0.0.9:1234"),
+                "10.0.0.1:4242"
+            );
 
         await using IRpcConnection manager = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("manager2", NodeRole.Manager))));
-        Assert.Equal("Worker|w7|False|manager2|10.0.0.9:1234", await TestCluster.CallAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "w7")));
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("manager2", NodeRole.Manager)))
+        );
+        Assert.Equal(
+            "Worker|w7|False|manager2|10.0.0.9:1234",
+            await TestCluster.CallAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "w7"))
+        );
         Assert.Equal("None||False|manager2|10.0.0.9:1234", await TestCluster.CallAsync(manager, AnyoneMethod, Origin(CallerRole.None, "")));
         await DeniedAsync(manager, ManagerMethod, Origin(CallerRole.Worker, "w7"));
         await DeniedAsync(manager, WorkerMethod, Origin(CallerRole.None, ""));
         await DeniedAsync(manager, WorkerMethod, Origin(CallerRole.Worker, "removed"));
 
         await using IRpcConnection worker = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker))));
-        Assert.StartsWith("Worker|w1|False||127.0.0.1:", await TestCluster.CallAsync(worker, WorkerMethod, Origin(
-            CallerRole.Manager, "m")), StringComparison.Ordinal);
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
+        );
+        Assert.StartsWith(
+            "Worker|w1|False||127.0.0.1:",
+            await TestCluster.CallAsync(worker, WorkerMethod, Origin(CallerRole.Manager, "m")),
+            StringComparison.Ordinal
+        );
         await DeniedAsync(worker, ManagerMethod, Origin(CallerRole.Manager, "manager2"));
     }
 
@@ -178,14 +203,17 @@ public sealed class ConnectionTests
         NodeCredentials own = _cluster.Issue("manager1", NodeRole.Manager);
         using var certificate = X509Certificate2.CreateFromPem(own.Pair.CertificatePem.ToStringUtf8(), own.Pair.KeyPem.ToStringUtf8());
         await using IRpcConnection connection = new GrpcTransport()
-            .CreateConnector(RpcTrust.RootOnly(_cluster.Ca.CertificatePem)).Connect(listener.LocalEndpoint.ToString()!, SwarmRoleNames.Manager);
+            .CreateConnector(RpcTrust.RootOnly(_cluster.Ca.CertificatePem))
+            .Connect(listener.LocalEndpoint.ToString()!, SwarmRoleNames.Manager);
         Task<string> call = TestCluster.CallAsync(connection, AnyoneMethod);
 
         using TcpClient accepted = await listener.AcceptTcpClientAsync(TestContext.Current.CancellationToken);
         await using (var tls = new SslStream(accepted.GetStream()))
         {
             await tls.AuthenticateAsServerAsync(
-                new SslServerAuthenticationOptions { ServerCertificate = certificate }, TestContext.Current.CancellationToken);
+                new SslServerAuthenticationOptions { ServerCertificate = certificate },
+                TestContext.Current.CancellationToken
+            );
             byte[] preface = new byte[24];
             await tls.ReadExactlyAsync(preface, TestContext.Current.CancellationToken);
             Assert.Equal("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8.ToArray(), preface);
@@ -198,12 +226,15 @@ public sealed class ConnectionTests
     public async Task Start_PortInUse_IsOneClearLine()
     {
         await using RpcServer first = await _cluster.ServeAsync();
-        var e = await Assert.ThrowsAsync<SwarmException>(() => _cluster.ServeAsync(o => o.RemoteAddress = first.RemoteEndPoint!.ToString()));
+        var e = await Assert.ThrowsAsync<SwarmException>(() =>
+            _cluster.ServeAsync(o => o.RemoteAddress = first.RemoteEndPoint!.ToString())
+        );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Equal(
             $"cannot start the remote API on {first.RemoteEndPoint}: address already in use. "
-            + "Stop the program that uses it, or set another RpcServerOptions.RemoteAddress.",
-            e.Message);
+                + "Stop the program that uses it, or set another RpcServerOptions.RemoteAddress.",
+            e.Message
+        );
     }
 
     [Fact]
@@ -226,7 +257,8 @@ public sealed class ConnectionTests
         CreateSecretRequest Request(int size) => new() { Spec = new SecretSpec { Data = ByteString.CopyFrom(new byte[size]) } };
         await client.CreateSecretAsync(Request((4 * 1024 * 1024) - 100), cancellationToken: TestContext.Current.CancellationToken);
         var e = await Assert.ThrowsAsync<RpcException>(async () =>
-            await client.CreateSecretAsync(Request(4 * 1024 * 1024), cancellationToken: TestContext.Current.CancellationToken));
+            await client.CreateSecretAsync(Request(4 * 1024 * 1024), cancellationToken: TestContext.Current.CancellationToken)
+        );
         Assert.Equal(StatusCode.ResourceExhausted, e.StatusCode);
     }
 
@@ -235,19 +267,26 @@ public sealed class ConnectionTests
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [Control.BindService(new EchoControl())]);
         await using IRpcConnection connection = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager))));
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager)))
+        );
         var client = new Control.ControlClient(connection.Invoker);
         foreach (SwarmErrorCode code in Enum.GetValues<SwarmErrorCode>())
         {
-            var e = await Assert.ThrowsAsync<RpcException>(async () => await client.GetNodeAsync(
-                new GetNodeRequest { NodeId = code.ToString() }, cancellationToken: TestContext.Current.CancellationToken));
+            var e = await Assert.ThrowsAsync<RpcException>(async () =>
+                await client.GetNodeAsync(
+                    new GetNodeRequest { NodeId = code.ToString() },
+                    cancellationToken: TestContext.Current.CancellationToken
+                )
+            );
             SwarmException error = RpcErrors.ToSwarmException(e);
             Assert.Equal((code, "as asked: äöü", "as-asked"), (error.Code, error.Message, error.Reason));
             Assert.Equal(["äöü, ü", "7", ""], error.Arguments);
         }
 
-        var defect = await Assert.ThrowsAsync<RpcException>(async () => await client.GetNodeAsync(
-            new GetNodeRequest { NodeId = "defect" }, cancellationToken: TestContext.Current.CancellationToken));
+        var defect = await Assert.ThrowsAsync<RpcException>(async () =>
+            await client.GetNodeAsync(new GetNodeRequest { NodeId = "defect" }, cancellationToken: TestContext.Current.CancellationToken)
+        );
         Assert.Equal(StatusCode.Internal, defect.StatusCode);
         Assert.DoesNotContain("secret detail", defect.Status.Detail, StringComparison.Ordinal);
     }
@@ -275,8 +314,13 @@ public sealed class ConnectionTests
         key.ImportFromPem(old.KeyPem.ToStringUtf8());
         var request = new CertificateRequest(subject.SubjectName, subject.PublicKey, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
-        using X509Certificate2 cross = request.Create(issuer.SubjectName, X509SignatureGenerator.CreateForECDsa(key),
-            DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1), [7]);
+        using X509Certificate2 cross = request.Create(
+            issuer.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(key),
+            DateTimeOffset.UtcNow.AddHours(-1),
+            DateTimeOffset.UtcNow.AddDays(1),
+            [7]
+        );
         return ByteString.CopyFromUtf8(cross.ExportCertificatePem() + "\n");
     }
 

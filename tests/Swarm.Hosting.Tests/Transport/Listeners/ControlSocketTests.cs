@@ -74,7 +74,8 @@ public sealed class ControlSocketTests : IDisposable
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
         using var call = new Logs.LogsClient(connection.Invoker).SubscribeLogs(
             new SubscribeLogsRequest { Selector = new LogSelector { ServiceIds = { new string('s', 3_000_000) } } },
-            cancellationToken: TestContext.Current.CancellationToken);
+            cancellationToken: TestContext.Current.CancellationToken
+        );
         int count = 0;
         while (await call.ResponseStream.MoveNext(TestContext.Current.CancellationToken))
         {
@@ -124,7 +125,9 @@ public sealed class ControlSocketTests : IDisposable
             await mkfifo.WaitForExitAsync(TestContext.Current.CancellationToken);
         }
 
-        var e = await Assert.ThrowsAsync<SwarmException>(() => ServeAsync()).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
+        var e = await Assert
+            .ThrowsAsync<SwarmException>(() => ServeAsync())
+            .WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Contains("a named pipe already exists at this path", e.Message, StringComparison.Ordinal);
         Assert.Equal([SocketPath], Directory.GetFileSystemEntries(_directory));
@@ -159,11 +162,18 @@ public sealed class ControlSocketTests : IDisposable
         {
             LeaveStale();
             var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Task<RpcServer>[] starts = [.. Enumerable.Range(0, 4).Select(_ => Task.Run(async () =>
-            {
-                await gate.Task;
-                return await ServeAsync();
-            }))];
+            Task<RpcServer>[] starts =
+            [
+                .. Enumerable
+                    .Range(0, 4)
+                    .Select(_ =>
+                        Task.Run(async () =>
+                        {
+                            await gate.Task;
+                            return await ServeAsync();
+                        })
+                    ),
+            ];
             gate.SetResult();
             int served = 0;
             foreach (Task<RpcServer> start in starts)
@@ -182,7 +192,11 @@ public sealed class ControlSocketTests : IDisposable
             Assert.Equal(1, served);
             await using (IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath))
             {
-                Assert.StartsWith("Manager|", await TestCluster.CallAsync(connection, MethodRoles.All.Keys.First()), StringComparison.Ordinal);
+                Assert.StartsWith(
+                    "Manager|",
+                    await TestCluster.CallAsync(connection, MethodRoles.All.Keys.First()),
+                    StringComparison.Ordinal
+                );
             }
 
             await (await starts.Single(s => s.IsCompletedSuccessfully)).DisposeAsync();
@@ -234,7 +248,8 @@ public sealed class ControlSocketTests : IDisposable
                 TargetHost = "x",
                 ApplicationProtocols = [System.Net.Security.SslApplicationProtocol.Http2],
             },
-            TestContext.Current.CancellationToken);
+            TestContext.Current.CancellationToken
+        );
         await tls.WriteAsync("GET / HTTP/1.1\r\nHost: x\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
         byte[] buffer = new byte[4096];
         try
@@ -265,21 +280,36 @@ public sealed class ControlSocketTests : IDisposable
         }
     }
 
-    private Task<RpcServer> ServeAsync(Action<RpcServerOptions>? set = null) => _cluster.ServeAsync(o =>
-    {
-        o.RemoteAddress = null;
-        o.ControlSocketPath = SocketPath;
-        o.LocalServices = TestCluster.Services();
-        set?.Invoke(o);
-    });
+    private Task<RpcServer> ServeAsync(Action<RpcServerOptions>? set = null) =>
+        _cluster.ServeAsync(o =>
+        {
+            o.RemoteAddress = null;
+            o.ControlSocketPath = SocketPath;
+            o.LocalServices = TestCluster.Services();
+            set?.Invoke(o);
+        });
 
     private async Task<string> CurlAsync(string authority, params string[] arguments)
     {
         var start = new ProcessStartInfo("curl") { RedirectStandardOutput = true, RedirectStandardError = true };
         string[] all =
         [
-            "--http2", "--unix-socket", SocketPath, "-k", "-s", "-S", "-i", "--max-time", $"{TestLimits.HangSeconds}",
-            "-H", "Host: " + authority, "-H", "content-type: application/grpc", "-H", "te: trailers", .. arguments,
+            "--http2",
+            "--unix-socket",
+            SocketPath,
+            "-k",
+            "-s",
+            "-S",
+            "-i",
+            "--max-time",
+            $"{TestLimits.HangSeconds}",
+            "-H",
+            "Host: " + authority,
+            "-H",
+            "content-type: application/grpc",
+            "-H",
+            "te: trailers",
+            .. arguments,
         ];
         foreach (string argument in all)
         {
@@ -300,7 +330,10 @@ public sealed class ControlSocketTests : IDisposable
     private sealed class BigLogs : Logs.LogsBase
     {
         public override async Task SubscribeLogs(
-            SubscribeLogsRequest request, Grpc.Core.IServerStreamWriter<SubscribeLogsMessage> responseStream, Grpc.Core.ServerCallContext context)
+            SubscribeLogsRequest request,
+            Grpc.Core.IServerStreamWriter<SubscribeLogsMessage> responseStream,
+            Grpc.Core.ServerCallContext context
+        )
         {
             var message = new SubscribeLogsMessage();
             message.Messages.Add(new LogMessage { Data = Google.Protobuf.ByteString.CopyFromUtf8(request.Selector.ServiceIds[0]) });

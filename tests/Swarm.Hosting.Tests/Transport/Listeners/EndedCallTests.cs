@@ -20,20 +20,27 @@ public sealed class EndedCallTests
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;
         var cluster = new TestCluster();
         var started = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
-        ServerServiceDefinition service = ServerServiceDefinition.CreateBuilder()
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
             .AddMethod(
                 TestCluster.MethodOf(Method),
                 (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> responses, ServerCallContext _) =>
                 {
                     started.SetResult(responses.WriteAsync(new byte[LargeMessage]));
                     return Task.CompletedTask;
-                })
+                }
+            )
             .Build();
         await using RpcServer server = await cluster.ServeAsync(o => o.RemoteServices = [service]);
         await using IRpcConnection connection = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(cluster.Issue("worker1", NodeRole.Worker))));
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(cluster.Issue("worker1", NodeRole.Worker)))
+        );
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(
-            TestCluster.MethodOf(Method), null, new CallOptions(cancellationToken: cancellationToken));
+            TestCluster.MethodOf(Method),
+            null,
+            new CallOptions(cancellationToken: cancellationToken)
+        );
 
         Task writing = await started.Task.WaitAsync(TestLimits.Hang, cancellationToken);
         await Task.WhenAny(writing).WaitAsync(TestLimits.Hang, cancellationToken);

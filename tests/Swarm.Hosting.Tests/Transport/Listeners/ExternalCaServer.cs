@@ -30,15 +30,17 @@ internal sealed class ExternalCaServer : IAsyncDisposable
         X509Certificate2 server = CreateServerCertificate();
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel => kestrel.Listen(
-            IPAddress.Loopback,
-            0,
-            listen => listen.UseHttps(new HttpsConnectionAdapterOptions
-            {
-                ServerCertificate = server,
-                ClientCertificateMode = ClientCertificateMode.AllowCertificate,
-                ClientCertificateValidation = static (certificate, _, _) => certificate.Subject.Length > 0,
-            })));
+        builder
+            .WebHost.UseKestrelCore()
+            .UseKestrelHttpsConfiguration()
+            .ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, listen => listen.UseHttps(
+                        new HttpsConnectionAdapterOptions
+                        {
+                            ServerCertificate = server,
+                            ClientCertificateMode = ClientCertificateMode.AllowCertificate,
+                            ClientCertificateValidation = static (certificate, _, _) => certificate.Subject.Length > 0,
+                        }
+                    )));
         _app = builder.Build();
         _app.Run(HandleAsync);
     }
@@ -80,18 +82,23 @@ internal sealed class ExternalCaServer : IAsyncDisposable
         X509Certificate2? caller = await context.Connection.GetClientCertificateAsync();
         string? error = Rejection
             ?? (caller?.Subject.Contains("OU=swarm-manager", StringComparison.Ordinal) == true ? null : "the caller is not a manager");
-        await context.Response.WriteAsJsonAsync(new Dictionary<string, object?>
-        {
-            ["success"] = error is null,
-            ["result"] = error is null ? new Dictionary<string, string> { ["certificate"] = Sign(request.RootElement) } : null,
-            ["errors"] = error is null ? Array.Empty<object>() : [new Dictionary<string, object> { ["code"] = 1, ["message"] = error }],
-            ["messages"] = Array.Empty<object>(),
-        });
+        await context.Response.WriteAsJsonAsync(
+            new Dictionary<string, object?>
+            {
+                ["success"] = error is null,
+                ["result"] = error is null ? new Dictionary<string, string> { ["certificate"] = Sign(request.RootElement) } : null,
+                ["errors"] = error is null ? Array.Empty<object>() : [new Dictionary<string, object> { ["code"] = 1, ["message"] = error }],
+                ["messages"] = Array.Empty<object>(),
+            }
+        );
     }
 
     private string Sign(JsonElement request)
     {
-        var csr = CertificateRequest.LoadSigningRequestPem(request.GetProperty("certificate_request").GetString()!, HashAlgorithmName.SHA256);
+        var csr = CertificateRequest.LoadSigningRequestPem(
+            request.GetProperty("certificate_request").GetString()!,
+            HashAlgorithmName.SHA256
+        );
         bool isAuthority = request.GetProperty("profile").GetString() == "CA";
         X500DistinguishedName subject = request.TryGetProperty("subject", out JsonElement names) ? ReadSubject(names) : csr.SubjectName;
         var certificate = new CertificateRequest(subject, csr.PublicKey, HashAlgorithmName.SHA256);
@@ -142,7 +149,12 @@ internal sealed class ExternalCaServer : IAsyncDisposable
         DateTimeOffset now = DateTimeOffset.UtcNow;
         using ECDsa key = _root.GetECDsaPrivateKey()!;
         using X509Certificate2 issued = request.Create(
-            _root.SubjectName, X509SignatureGenerator.CreateForECDsa(key), now.AddHours(-1), now + Validity, RandomNumberGenerator.GetBytes(8));
+            _root.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(key),
+            now.AddHours(-1),
+            now + Validity,
+            RandomNumberGenerator.GetBytes(8)
+        );
         return issued.ExportCertificatePem() + "\n";
     }
 

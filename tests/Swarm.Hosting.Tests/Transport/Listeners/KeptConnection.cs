@@ -23,11 +23,14 @@ internal sealed class KeptConnection : IRpcConnection
     {
         _server = server;
         Shown = shown;
-        _channel = GrpcChannel.ForAddress("http://swarm-manager", new GrpcChannelOptions
-        {
-            HttpHandler = new SocketsHttpHandler { ConnectCallback = ConnectAsync },
-            DisposeHttpClient = true,
-        });
+        _channel = GrpcChannel.ForAddress(
+            "http://swarm-manager",
+            new GrpcChannelOptions
+            {
+                HttpHandler = new SocketsHttpHandler { ConnectCallback = ConnectAsync },
+                DisposeHttpClient = true,
+            }
+        );
         Invoker = _channel.CreateCallInvoker();
     }
 
@@ -58,7 +61,8 @@ internal sealed class KeptConnection : IRpcConnection
                 ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
                 RemoteCertificateValidationCallback = static (_, _, _, _) => true,
             },
-            cancellationToken);
+            cancellationToken
+        );
         return tls;
     }
 

@@ -43,9 +43,12 @@ public sealed class LastCertificateTests
         await using IRpcConnection other = TestCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(forged)));
         var rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(other, WorkerMethod));
         Assert.True(
-            RpcErrors.ToSwarmException(rejected).Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated, rejected.ToString());
+            RpcErrors.ToSwarmException(rejected).Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated,
+            rejected.ToString()
+        );
     }
 
-    private static Func<string, ByteString, bool> Accept(NodeCredentials node) => (id, certificate) =>
-        id == node.NodeId && PemCertificates.Normalize(certificate).Equals(PemCertificates.Normalize(node.Pair.CertificatePem));
+    private static Func<string, ByteString, bool> Accept(NodeCredentials node) =>
+        (id, certificate) =>
+            id == node.NodeId && PemCertificates.Normalize(certificate).Equals(PemCertificates.Normalize(node.Pair.CertificatePem));
 }

@@ -23,16 +23,14 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() =>
-        Assert.Equal(8, MethodRoles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(8, MethodRoles.All.Values.Distinct().Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>
         CheckAsync(RpcTrust.RootOnly(_cluster.Ca.CertificatePem), a => a.HasFlag(AllowedCallers.Anyone), "None||");
 
     [Fact]
-    public Task NoCertificateAndNoRoot_MayOnlyJoin() =>
-        CheckAsync(RpcTrust.Unverified, a => a.HasFlag(AllowedCallers.Anyone), "None||");
+    public Task NoCertificateAndNoRoot_MayOnlyJoin() => CheckAsync(RpcTrust.Unverified, a => a.HasFlag(AllowedCallers.Anyone), "None||");
 
     [Fact]
     public Task Worker_MayCallWhatWorkersMay() =>
@@ -47,29 +45,43 @@ public sealed class MethodRoleTests : IAsyncLifetime
         CheckAsync(With(_cluster.Issue("removed", NodeRole.Manager)), a => a.HasFlag(AllowedCallers.Anyone), "None||", "was removed");
 
     [Fact]
-    public Task CertificateOfAnotherOrganization_MayOnlyJoin() => CheckAsync(
-        With(_cluster.Issue("manager2", NodeRole.Manager, "cluster2")), a => a.HasFlag(AllowedCallers.Anyone), "None||", "not part of organization");
+    public Task CertificateOfAnotherOrganization_MayOnlyJoin() =>
+        CheckAsync(
+            With(_cluster.Issue("manager2", NodeRole.Manager, "cluster2")),
+            a => a.HasFlag(AllowedCallers.Anyone),
+            "None||",
+            "not part of organization"
+        );
 
     [Fact]
     public Task Client_MayCallTheControlApi() =>
         CheckAsync(RpcTrust.Client(_cluster.IssueClient("alice")), a => a.HasFlag(AllowedCallers.Client), "Client|alice|");
 
     [Fact]
-    public Task ReadOnlyClient_MayOnlyRead() => CheckAsync(
-        RpcTrust.Client(_cluster.IssueClient("bob", isReadOnly: true)),
-        a => a.HasFlag(AllowedCallers.ReadOnlyClient),
-        "ReadOnlyClient|bob|");
+    public Task ReadOnlyClient_MayOnlyRead() =>
+        CheckAsync(
+            RpcTrust.Client(_cluster.IssueClient("bob", isReadOnly: true)),
+            a => a.HasFlag(AllowedCallers.ReadOnlyClient),
+            "ReadOnlyClient|bob|"
+        );
 
     [Fact]
-    public Task RevokedClient_MayOnlyJoin() => CheckAsync(
-        RpcTrust.Client(_cluster.IssueClient("removed")), a => a.HasFlag(AllowedCallers.Anyone), "None||", "this client was revoked");
+    public Task RevokedClient_MayOnlyJoin() =>
+        CheckAsync(
+            RpcTrust.Client(_cluster.IssueClient("removed")),
+            a => a.HasFlag(AllowedCallers.Anyone),
+            "None||",
+            "this client was revoked"
+        );
 
     [Fact]
-    public Task ClientOfAnotherCluster_MayOnlyJoin() => CheckAsync(
-        RpcTrust.Client(_cluster.IssueClient("alice", organization: "cluster2")),
-        a => a.HasFlag(AllowedCallers.Anyone),
-        "None||",
-        "not part of organization");
+    public Task ClientOfAnotherCluster_MayOnlyJoin() =>
+        CheckAsync(
+            RpcTrust.Client(_cluster.IssueClient("alice", organization: "cluster2")),
+            a => a.HasFlag(AllowedCallers.Anyone),
+            "None||",
+            "not part of organization"
+        );
 
     [Fact]
     public async Task ExpiredClient_IsRejectedByTheConnection()
@@ -119,8 +131,9 @@ public sealed class MethodRoleTests : IAsyncLifetime
     [Fact]
     public async Task Worker_RoleIsNotKnownYet_ReceivesTheReason()
     {
-        await using RpcServer server = await _cluster.ServeAsync(
-            static o => o.WorkerClientRole = static _ => throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is starting"));
+        await using RpcServer server = await _cluster.ServeAsync(static o =>
+            o.WorkerClientRole = static _ => throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is starting")
+        );
         await using IRpcConnection connection = TestCluster.Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
 
         var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Control/ListNodes"));

@@ -22,8 +22,9 @@ public sealed class RenewalTests
         await using RpcServer server = await ServeAsync(publications);
         await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(client));
         Assert.StartsWith("Worker|before|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
-        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open =
-            new LogBroker.LogBrokerClient(connection.Invoker).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
+        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open = new LogBroker.LogBrokerClient(
+            connection.Invoker
+        ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
         await open.RequestStream.WriteAsync(new PublishLogsMessage { SubscriptionId = "1" }, TestContext.Current.CancellationToken);
         Assert.Equal(0, connection.Generation);
 
@@ -43,8 +44,9 @@ public sealed class RenewalTests
         var client = new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker));
         await using RpcServer server = await ServeAsync(new Publications());
         IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(client));
-        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open =
-            new LogBroker.LogBrokerClient(connection.Invoker).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
+        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open = new LogBroker.LogBrokerClient(
+            connection.Invoker
+        ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
         await open.RequestStream.WriteAsync(new PublishLogsMessage(), TestContext.Current.CancellationToken);
         client.Replace(_cluster.Issue("w1", NodeRole.Worker));
         await TestCluster.CallAsync(connection, WorkerMethod);
@@ -62,7 +64,8 @@ public sealed class RenewalTests
         var client = new NodeCredentialsSource(Issue90Days("w1", NodeRole.Worker, clock));
         await using RpcServer server = await _cluster.ServeAsync(credentials: own);
         await using IRpcConnection connection = new GrpcTransport(new RpcClientOptions { Time = clock })
-            .CreateConnector(RpcTrust.Mutual(client)).Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
+            .CreateConnector(RpcTrust.Mutual(client))
+            .Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
         await TestCluster.CallAsync(connection, WorkerMethod);
 
         clock.Advance(TimeSpan.FromDays(2));
@@ -98,8 +101,9 @@ public sealed class RenewalTests
         var publications = new Publications();
         await using RpcServer server = await ServeAsync(publications, clock);
         await using var connection = new KeptConnection(server.RemoteEndPoint!, _cluster.Issue("before", NodeRole.Worker));
-        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open =
-            new LogBroker.LogBrokerClient(connection.Invoker).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
+        using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> open = new LogBroker.LogBrokerClient(
+            connection.Invoker
+        ).PublishLogs(cancellationToken: TestContext.Current.CancellationToken);
         await open.RequestStream.WriteAsync(new PublishLogsMessage { SubscriptionId = "1" }, TestContext.Current.CancellationToken);
         await TestCluster.CallAsync(connection, WorkerMethod);
         Task ended = connection.Ended;
@@ -108,9 +112,9 @@ public sealed class RenewalTests
         clock.Advance(TimeSpan.FromHours(13));
 
         // The old certificate is used until the server's notification arrives.
-        await Eventually.TrueAsync(
-            "the server ends the connection",
-            async () => (await TestCluster.CallAsync(connection, WorkerMethod)).StartsWith("Worker|after|", StringComparison.Ordinal));
+        await Eventually.TrueAsync("the server ends the connection", async () =>
+            (await TestCluster.CallAsync(connection, WorkerMethod)).StartsWith("Worker|after|", StringComparison.Ordinal)
+        );
 
         Assert.False(ended.IsCompleted);
         await open.RequestStream.WriteAsync(new PublishLogsMessage { SubscriptionId = "2" }, TestContext.Current.CancellationToken);
@@ -126,7 +130,9 @@ public sealed class RenewalTests
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
         await using RpcServer server = await _cluster.ServeAsync(o => o.Time = clock);
         await using IRpcConnection connection = TestCluster.Connect(
-            server, RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker))));
+            server,
+            RpcTrust.Mutual(new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker)))
+        );
         Assert.StartsWith("Worker|w1|", await TestCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         clock.Advance(TimeSpan.FromDays(2));
 
@@ -137,7 +143,10 @@ public sealed class RenewalTests
             rejected = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, WorkerMethod));
         }
 
-        Assert.True(RpcErrors.ToSwarmException(rejected).Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated, rejected.ToString());
+        Assert.True(
+            RpcErrors.ToSwarmException(rejected).Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated,
+            rejected.ToString()
+        );
     }
 
     [Fact]
@@ -157,11 +166,12 @@ public sealed class RenewalTests
     private NodeCredentials Issue90Days(string id, NodeRole role, TimeProvider clock) =>
         _cluster.Ca.IssueCredentials(id, role, TestCluster.Id, TimeSpan.FromDays(90), clock.GetUtcNow());
 
-    private Task<RpcServer> ServeAsync(Publications publications, TimeProvider? clock = null) => _cluster.ServeAsync(o =>
-    {
-        o.RemoteServices = [LogBroker.BindService(publications), .. Echoes()];
-        o.Time = clock ?? TimeProvider.System;
-    });
+    private Task<RpcServer> ServeAsync(Publications publications, TimeProvider? clock = null) =>
+        _cluster.ServeAsync(o =>
+        {
+            o.RemoteServices = [LogBroker.BindService(publications), .. Echoes()];
+            o.Time = clock ?? TimeProvider.System;
+        });
 
     private static IEnumerable<ServerServiceDefinition> Echoes() =>
         TestCluster.Services(static method => !method.Contains(".LogBroker/", StringComparison.Ordinal));
@@ -170,7 +180,10 @@ public sealed class RenewalTests
     {
         public List<string> Taken { get; } = [];
 
-        public override async Task<PublishLogsResponse> PublishLogs(IAsyncStreamReader<PublishLogsMessage> requestStream, ServerCallContext context)
+        public override async Task<PublishLogsResponse> PublishLogs(
+            IAsyncStreamReader<PublishLogsMessage> requestStream,
+            ServerCallContext context
+        )
         {
             while (await requestStream.MoveNext(context.CancellationToken))
             {

@@ -32,7 +32,10 @@ public sealed class ServerLogTests
     [InlineData(LogLevel.Information, 0)]
     [InlineData(LogLevel.Debug, 2)]
     public async Task Calls_LogScopes_ExistOnlyAtLevelDebug(LogLevel level, int scopes) =>
-        Assert.Equal(scopes, (await CategoriesAsync(level, static log => log.Scopes)).Count(c => c == "Microsoft.AspNetCore.Hosting.Diagnostics"));
+        Assert.Equal(
+            scopes,
+            (await CategoriesAsync(level, static log => log.Scopes)).Count(c => c == "Microsoft.AspNetCore.Hosting.Diagnostics")
+        );
 
     [Fact]
     public async Task Start_PortInUse_OnlyThrows()
@@ -41,8 +44,9 @@ public sealed class ServerLogTests
         using var log = new CategoryLog();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Information).AddProvider(log));
 
-        await Assert.ThrowsAsync<SwarmException>(
-            () => _cluster.ServeAsync(o => o.RemoteAddress = first.RemoteEndPoint!.ToString(), loggers: loggers));
+        await Assert.ThrowsAsync<SwarmException>(() =>
+            _cluster.ServeAsync(o => o.RemoteAddress = first.RemoteEndPoint!.ToString(), loggers: loggers)
+        );
 
         Assert.Empty(log.Categories);
     }
@@ -71,9 +75,7 @@ public sealed class ServerLogTests
 
         public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
 
         private sealed class Logger(CategoryLog log, string category) : ILogger
         {
@@ -87,8 +89,12 @@ public sealed class ServerLogTests
             public bool IsEnabled(LogLevel logLevel) => true;
 
             public void Log<TState>(
-                LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-                log.Categories.Enqueue(category);
+                LogLevel logLevel,
+                EventId eventId,
+                TState state,
+                Exception? exception,
+                Func<TState, Exception?, string> formatter
+            ) => log.Categories.Enqueue(category);
         }
     }
 }

@@ -23,7 +23,10 @@ internal sealed class TestCluster
 
     public ClusterCa Ca { get; }
 
-    public NodeCredentialsSource Manager { get => field ??= new(Issue("manager1", NodeRole.Manager)); }
+    public NodeCredentialsSource Manager
+    {
+        get => field ??= new(Issue("manager1", NodeRole.Manager));
+    }
 
     public NodeCredentials Issue(string id, NodeRole role, string organization = Id, DateTimeOffset? now = null) =>
         Ca.IssueCredentials(id, role, organization, TimeSpan.FromDays(1), now ?? DateTimeOffset.UtcNow);
@@ -51,8 +54,13 @@ internal sealed class TestCluster
         // Copy the key identifier too, so that only the signature is different.
         request.CertificateExtensions.Add(real.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Single());
         using X509Certificate2 root = request.CreateSelfSigned(real.NotBefore, real.NotAfter);
-        return new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(
-            ByteString.CopyFromUtf8(root.ExportCertificatePem() + "\n"), ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem() + "\n")));
+        return new ClusterCa(
+            OperatingSystemCertificateIssuer.Instance,
+            new CertificateKeyPair(
+                ByteString.CopyFromUtf8(root.ExportCertificatePem() + "\n"),
+                ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem() + "\n")
+            )
+        );
     }
 
     /// <summary>
@@ -63,12 +71,15 @@ internal sealed class TestCluster
         ServerServiceDefinition.Builder builder = ServerServiceDefinition.CreateBuilder();
         foreach (string method in MethodRoles.All.Keys.Where(desired ?? (static _ => true)))
         {
-            builder.AddMethod(MethodOf(method), async (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> responses, ServerCallContext context) =>
-            {
-                ICallerIdentity caller = context.GetCaller();
-                string text = $"{caller.Role}|{caller.NodeId}|{caller.IsLocal}|{caller.ForwardedBy}|{caller.RemoteAddress}";
-                await responses.WriteAsync(System.Text.Encoding.UTF8.GetBytes(text));
-            });
+            builder.AddMethod(
+                MethodOf(method),
+                async (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> responses, ServerCallContext context) =>
+                {
+                    ICallerIdentity caller = context.GetCaller();
+                    string text = $"{caller.Role}|{caller.NodeId}|{caller.IsLocal}|{caller.ForwardedBy}|{caller.RemoteAddress}";
+                    await responses.WriteAsync(System.Text.Encoding.UTF8.GetBytes(text));
+                }
+            );
         }
 
         return [builder.Build()];
@@ -95,11 +106,17 @@ internal sealed class TestCluster
     }
 
     public async Task<RpcServer> ServeAsync(
-        Action<RpcServerOptions>? set = null, NodeCredentialsSource? credentials = null, ILoggerFactory? loggers = null)
+        Action<RpcServerOptions>? set = null,
+        NodeCredentialsSource? credentials = null,
+        ILoggerFactory? loggers = null
+    )
     {
         var options = new RpcServerOptions
         {
-            RemoteAddress = "127.0.0.1:0", RemoteServices = Services(), StopGracePeriod = TimeSpan.Zero, HandshakeTimeout = TestLimits.Hang,
+            RemoteAddress = "127.0.0.1:0",
+            RemoteServices = Services(),
+            StopGracePeriod = TimeSpan.Zero,
+            HandshakeTimeout = TestLimits.Hang,
         };
         set?.Invoke(options);
         var server = new RpcServer(options, credentials ?? Manager, loggers);
@@ -108,7 +125,8 @@ internal sealed class TestCluster
     }
 
     public static IRpcConnection Connect(RpcServer server, RpcTrust trust, string serverName = SwarmRoleNames.Manager) =>
-        new GrpcTransport(new RpcClientOptions { ConnectTimeout = TestLimits.Hang }).CreateConnector(trust)
+        new GrpcTransport(new RpcClientOptions { ConnectTimeout = TestLimits.Hang })
+            .CreateConnector(trust)
             .Connect(server.RemoteEndPoint!.ToString(), serverName);
 
     /// <summary>Gets a method whose messages are not converted.</summary>

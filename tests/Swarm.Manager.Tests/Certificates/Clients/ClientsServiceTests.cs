@@ -60,7 +60,8 @@ public sealed class ClientsServiceTests
         Assert.Equal(
             "Permission denied: /docker.swarmkit.v1.Control/CreateConfig is for managers, and clients that may write; "
                 + "the caller is a client that may only read",
-            e.Status.Detail);
+            e.Status.Detail
+        );
     }
 
     [Fact]
@@ -83,7 +84,9 @@ public sealed class ClientsServiceTests
 
         RpcException e = Rejected(async () => await control.ListNodesAsync(new ListNodesRequest()));
         Assert.Equal(
-            "Permission denied: this client was revoked. Request a new client file from an administrator of the cluster", e.Status.Detail);
+            "Permission denied: this client was revoked. Request a new client file from an administrator of the cluster",
+            e.Status.Detail
+        );
         Assert.Empty(_world.Names);
         var again = new Control.ControlClient(_world.Connect(_world.Create("alice")));
         Assert.Single(_world.Manager.Ask(async () => await again.ListNodesAsync(new ListNodesRequest())).Nodes);
@@ -111,13 +114,16 @@ public sealed class ClientsServiceTests
 
         _world.Revoke("alice");
 
-        Assert.Equal(StatusCode.PermissionDenied, Rejected(async () =>
-        {
-            while (await call.ResponseStream.MoveNext(default))
+        Assert.Equal(
+            StatusCode.PermissionDenied,
+            Rejected(async () =>
             {
-                Assert.DoesNotContain(call.ResponseStream.Current.Events, static e => e.Action == WatchActionKind.WatchActionRemove);
-            }
-        }).StatusCode);
+                while (await call.ResponseStream.MoveNext(default))
+                {
+                    Assert.DoesNotContain(call.ResponseStream.Current.Events, static e => e.Action == WatchActionKind.WatchActionRemove);
+                }
+            }).StatusCode
+        );
     }
 
     [Fact]
@@ -203,14 +209,18 @@ public sealed class ClientsServiceTests
 
         AllowWorkers(WorkerClients.ReadOnly);
 
-        Assert.Equal(StatusCode.Unavailable, Rejected(async () =>
-        {
-            while (await call.ResponseStream.MoveNext(default))
+        Assert.Equal(
+            StatusCode.Unavailable,
+            Rejected(async () =>
             {
-                Assert.DoesNotContain(
-                    call.ResponseStream.Current.Events, static e => e.Object.Cluster.GetWorkerClients() == WorkerClients.ReadOnly);
-            }
-        }).StatusCode);
+                while (await call.ResponseStream.MoveNext(default))
+                {
+                    Assert.DoesNotContain(call.ResponseStream.Current.Events, static e =>
+                        e.Object.Cluster.GetWorkerClients() == WorkerClients.ReadOnly
+                    );
+                }
+            }).StatusCode
+        );
     }
 
     [Fact]
@@ -257,7 +267,12 @@ public sealed class ClientsServiceTests
 
         // Somebody with the key of a former root can issue other certificates for the same client.
         ClientCredentials forged = _world.Manager.Bootstrap.Ca.IssueClientCredentials(
-            bob.ClientId, isReadOnly: false, bob.Organization, TimeSpan.FromDays(1), _world.Manager.Mailbox.Time.GetUtcNow());
+            bob.ClientId,
+            isReadOnly: false,
+            bob.Organization,
+            TimeSpan.FromDays(1),
+            _world.Manager.Mailbox.Time.GetUtcNow()
+        );
 
         Assert.True(manager.IsLastCertificate(alice.ClientId, alice.Pair.CertificatePem));
         Assert.True(manager.IsLastCertificate(bob.ClientId, bob.Pair.CertificatePem));
@@ -276,7 +291,10 @@ public sealed class ClientsServiceTests
     public void Create_BadRequest_IsRejected(string name, int seconds, string message)
     {
         CreateClientRequest request = ClientsWorld.Request(
-            name, _world.Manager.Issuer.CreateRequest(), validity: TimeSpan.FromSeconds(seconds));
+            name,
+            _world.Manager.Issuer.CreateRequest(),
+            validity: TimeSpan.FromSeconds(seconds)
+        );
 
         RpcException e = Rejected(async () => await _world.Local.CreateAsync(request));
 
@@ -311,8 +329,9 @@ public sealed class ClientsServiceTests
     [Fact]
     public void RegistryCredentials_AreOnlyForClientsThatMayWrite()
     {
-        string id = _world.Manager.CreateService(
-            "web", 1, static c => c.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "password" }).Id;
+        string id = _world
+            .Manager.CreateService("web", 1, static c => c.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "password" })
+            .Id;
         _world.Manager.Until(() => _world.Manager.State.TasksByService(id).Any());
         foreach (bool isReadOnly in new[] { false, true })
         {
@@ -320,7 +339,8 @@ public sealed class ClientsServiceTests
             TaskSpec[] seen =
             [
                 _world.Manager.Ask(async () => await control.GetServiceAsync(new GetServiceRequest { ServiceId = id })).Service.Spec.Task,
-                .. _world.Manager.Ask(async () => await control.ListServicesAsync(new ListServicesRequest()))
+                .. _world
+                    .Manager.Ask(async () => await control.ListServicesAsync(new ListServicesRequest()))
                     .Services.Select(static s => s.Spec.Task),
                 .. _world.Manager.Ask(async () => await control.ListTasksAsync(new ListTasksRequest())).Tasks.Select(static t => t.Spec),
             ];
@@ -345,11 +365,13 @@ public sealed class ClientsServiceTests
         var limited = new ClientInfo { Id = "a", Name = "a" };
         _world.Create("alice");
 
-        SwarmException e = Assert.Throws<SwarmException>(() => _world.Manager.Ask(async () =>
-        {
-            await _world.Manager.Manager.Writer.SubmitAsync("test", tx => ClientRecords.Create(tx, limited, maxClients: 1));
-            return true;
-        }));
+        SwarmException e = Assert.Throws<SwarmException>(() =>
+            _world.Manager.Ask(async () =>
+            {
+                await _world.Manager.Manager.Writer.SubmitAsync("test", tx => ClientRecords.Create(tx, limited, maxClients: 1));
+                return true;
+            })
+        );
 
         Assert.Equal(SwarmErrorCode.ResourceExhausted, e.Code);
     }
@@ -357,11 +379,16 @@ public sealed class ClientsServiceTests
     // Gets the cluster before and after a change.
     private IEnumerable<Cluster> WatchCluster(CallInvoker client)
     {
-        using AsyncServerStreamingCall<WatchMessage> call = new Api.Watch.WatchClient(client).Watch(new WatchRequest
-        {
-            Entries = { new WatchRequest.Types.WatchEntry { Kind = "cluster", Action = WatchActionKind.WatchActionUpdate } },
-            IncludeOldObject = true,
-        });
+        using AsyncServerStreamingCall<WatchMessage> call = new Api.Watch.WatchClient(client).Watch(
+            new WatchRequest
+            {
+                Entries =
+                {
+                    new WatchRequest.Types.WatchEntry { Kind = "cluster", Action = WatchActionKind.WatchActionUpdate },
+                },
+                IncludeOldObject = true,
+            }
+        );
         Assert.True(_world.Manager.Ask(() => call.ResponseStream.MoveNext(default)));
         _world.Manager.Ask(async () =>
         {
@@ -377,16 +404,20 @@ public sealed class ClientsServiceTests
         return [change.Object.Cluster, change.OldObject.Cluster];
     }
 
-    private void AllowWorkers(string value) => _world.Manager.Ask(async () =>
-    {
-        await _world.Manager.Manager.Writer.SubmitAsync("test", tx =>
+    private void AllowWorkers(string value) =>
+        _world.Manager.Ask(async () =>
         {
-            Cluster cluster = tx.All<Cluster>().Single();
-            tx.Update(cluster.WithSpec(cluster.Spec.WithAnnotations(
-                cluster.Spec.Annotations.WithLabels([KeyValuePair.Create(WorkerClients.Label, value)]))));
+            await _world.Manager.Manager.Writer.SubmitAsync("test", tx =>
+            {
+                Cluster cluster = tx.All<Cluster>().Single();
+                tx.Update(
+                    cluster.WithSpec(
+                        cluster.Spec.WithAnnotations(cluster.Spec.Annotations.WithLabels([KeyValuePair.Create(WorkerClients.Label, value)]))
+                    )
+                );
+            });
+            return true;
         });
-        return true;
-    });
 
     private RpcException Rejected(Func<Task> call) => _world.Manager.Ask(() => Assert.ThrowsAsync<RpcException>(call));
 }

@@ -41,12 +41,15 @@ internal sealed class ClientsWorld
     public string AddOutdatedListener()
     {
         const string Address = "10.0.0.2:4242";
-        Manager.Network.AddHost("10.0.0.2", Manager.Mailbox).Listen(
-            Address,
-            Manager.Manager.RemoteServices,
-            new NodeCredentialsSource(Manager.Bootstrap.Node),
-            Manager.Mailbox,
-            new InMemoryListenOptions { WorkerClientRole = static _ => CallerRole.Client });
+        Manager
+            .Network.AddHost("10.0.0.2", Manager.Mailbox)
+            .Listen(
+                Address,
+                Manager.Manager.RemoteServices,
+                new NodeCredentialsSource(Manager.Bootstrap.Node),
+                Manager.Mailbox,
+                new InMemoryListenOptions { WorkerClientRole = static _ => CallerRole.Client }
+            );
         return Address;
     }
 
@@ -58,12 +61,11 @@ internal sealed class ClientsWorld
     {
         string name = "laptop-" + ++_hosts;
         SimulatedHost host = Manager.Loop.AddHost(name);
-        return Manager.Network.AddHost(name, host.Create("client"))
-            .CreateConnector(trust).Connect(address, SwarmRoleNames.Manager).Invoker;
+        return Manager.Network.AddHost(name, host.Create("client")).CreateConnector(trust).Connect(address, SwarmRoleNames.Manager).Invoker;
     }
 
-    public static CreateClientRequest Request(
-        string name, CertificateKeyPair key, bool isReadOnly = false, TimeSpan? validity = null) => new()
+    public static CreateClientRequest Request(string name, CertificateKeyPair key, bool isReadOnly = false, TimeSpan? validity = null) =>
+        new()
         {
             Name = name,
             ReadOnly = isReadOnly,

@@ -16,7 +16,8 @@ public sealed class SecuredServicesTests
         var world = new ManagerWorld();
 
         Dictionary<string, string> errors = CallAll(world.Manager.LocalServices, static callers =>
-            callers.HasFlag(AllowedCallers.Client) && !callers.HasFlag(AllowedCallers.Anyone));
+            callers.HasFlag(AllowedCallers.Client) && !callers.HasFlag(AllowedCallers.Anyone)
+        );
 
         Assert.Contains("/docker.swarmkit.v1.Control/ListNodes", errors.Keys);
         Assert.Contains("/swarm.ext.v1.Exec/Start", errors.Keys);
@@ -28,8 +29,11 @@ public sealed class SecuredServicesTests
     {
         var world = new ManagerWorld();
         Marshaller<object> messages = Marshallers.Create(static _ => [], static _ => new object());
-        ServerServiceDefinition service = ServerServiceDefinition.CreateBuilder()
-            .AddMethod(new Method<object, object>(MethodType.Unary, "new.Service", "Get", messages, messages), static (r, _) => Task.FromResult(r))
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(new Method<object, object>(MethodType.Unary, "new.Service", "Get", messages, messages), static (r, _) =>
+                Task.FromResult(r)
+            )
             .Build();
 
         Dictionary<string, string> errors = CallAll(new SecuredServices(world.Manager, [service]), static _ => true);
@@ -43,7 +47,9 @@ public sealed class SecuredServicesTests
         var world = new ManagerWorld();
 
         Dictionary<string, string> errors = CallAll(
-            new SecuredServices(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]), static _ => true);
+            new SecuredServices(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]),
+            static _ => true
+        );
 
         Assert.Equal("", Assert.Single(errors).Value);
     }
@@ -82,7 +88,16 @@ public sealed class SecuredServicesTests
             {
                 var context = new ControlApi.TestCallContext(CancellationToken.None);
                 context.SetCaller(new CallerIdentity(CallerRole.Client, "unknown", "cluster", IsLocal: false));
-                Errors.Add(method.FullName, Record.Exception(() => { _ = call(context); })?.Message ?? "");
+                Errors.Add(
+                    method.FullName,
+                    Record
+                        .Exception(() =>
+                        {
+                            _ = call(context);
+                        })
+                        ?.Message
+                        ?? ""
+                );
             }
         }
     }

@@ -29,19 +29,32 @@ public sealed class ForceNewClusterTests
             Running running = manager.Start(loop, start == 0 ? keys => manager.Directory.ForceNewCluster(keys, NewAddress) : null);
             Assert.True(loop.RunUntil(() => running.Writer.IsLeading, TimeSpan.FromMilliseconds(500)), $"start {start}");
 
-            Assert.Equal(["a", "b", "c", "doubtful"], running.Names.Where(static n => !n.StartsWith("new", StringComparison.Ordinal)).Order());
+            Assert.Equal(
+                ["a", "b", "c", "doubtful"],
+                running.Names.Where(static n => !n.StartsWith("new", StringComparison.Ordinal)).Order()
+            );
             Assert.Equal(start, running.Names.Count(static n => n.StartsWith("new", StringComparison.Ordinal)));
             RaftMember self = Assert.Single(running.Consensus.Members.All);
-            Assert.Equal(new RaftMember { RaftId = 1, NodeId = "node1", Addr = NewAddress }, self);
+            Assert.Equal(
+                new RaftMember
+                {
+                    RaftId = 1,
+                    NodeId = "node1",
+                    Addr = NewAddress,
+                },
+                self
+            );
             Assert.Equal([2UL, 3UL, 4UL], running.Consensus.Members.RemovedIds);
             Assert.False(running.Consensus.Members.IsRemovedByMajority(2));
 
             Mailbox work = running.Host.Create("test");
-            loop.Run(work, () => running.Writer.SubmitAsync("create", tx => tx.Create(new Secret
-            {
-                Id = $"id-new{start}",
-                Spec = new SecretSpec { Annotations = new Annotations { Name = $"new{start}" } },
-            })), TimeSpan.FromSeconds(5));
+            loop.Run(work, () => running.Writer.SubmitAsync("create", tx => tx.Create(
+                            new Secret
+                            {
+                                Id = $"id-new{start}",
+                                Spec = new SecretSpec { Annotations = new Annotations { Name = $"new{start}" } },
+                            }
+                        )), TimeSpan.FromSeconds(5));
             running.Host.Crash();
             manager.Disk.CutPower();
         }
@@ -102,7 +115,9 @@ public sealed class ForceNewClusterTests
         if (!joined)
         {
             // The manager joined, but has not received any log entries.
-            manager.Directory.CreateJoined(keys, ClusterId, new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2) } }).Dispose();
+            manager
+                .Directory.CreateJoined(keys, ClusterId, new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2) } })
+                .Dispose();
         }
 
         SwarmException rejected = Assert.Throws<SwarmException>(() => manager.Directory.ForceNewCluster(keys, NewAddress));
@@ -163,8 +178,15 @@ public sealed class ForceNewClusterTests
         disk.SaveMembers();
         List<LogEntry> entries =
         [
-            Adding(1, 2, 2), Adding(1, 3, 3), Adding(1, 4, 4), Creating(1, 5, "a"), Removing(2, 6, 4), Creating(2, 7, "b"),
-            new(3, 8, default), Creating(3, 9, "c"), Creating(3, 10, "doubtful"),
+            Adding(1, 2, 2),
+            Adding(1, 3, 3),
+            Adding(1, 4, 4),
+            Creating(1, 5, "a"),
+            Removing(2, 6, 4),
+            Creating(2, 7, "b"),
+            new(3, 8, default),
+            Creating(3, 9, "c"),
+            Creating(3, 10, "doubtful"),
         ];
         if (more is not null)
         {
@@ -179,7 +201,11 @@ public sealed class ForceNewClusterTests
             StoreView view = StoreView.Empty;
             foreach (LogEntry entry in entries.Where(static e => e.Index <= 7))
             {
-                view = view.Apply(entry.Index, entry.Type == EntryType.Normal ? InternalRaftRequest.Parser.ParseFrom(entry.Data.Span) : new(), out _);
+                view = view.Apply(
+                    entry.Index,
+                    entry.Type == EntryType.Normal ? InternalRaftRequest.Parser.ParseFrom(entry.Data.Span) : new(),
+                    out _
+                );
             }
 
             var content = new Snapshot

@@ -52,9 +52,11 @@ public sealed class EntryReaderTests
     public void WriteAndRead_ManyDifferentTasks_HaveTheResultOfTheLibrary()
     {
         byte[] unknownFields = [0xa0, 0x06, 1, 0xad, 0x06, 1, 2, 3, 4];
-        InternalRaftRequest request = Entry(
-        [
-            Complete("a"), Complete("b").WithSpec(new TaskSpec()), Complete("c").WithServiceAnnotations(null), new ClusterTask { Id = "d" },
+        InternalRaftRequest request = Entry([
+            Complete("a"),
+            Complete("b").WithSpec(new TaskSpec()),
+            Complete("c").WithServiceAnnotations(null),
+            new ClusterTask { Id = "d" },
             Complete("é").WithVolumes([new VolumeAttachment { Id = "volume" }]),
             ClusterTask.Parser.ParseFrom((byte[])[.. Complete("f").ToByteArray(), .. unknownFields]),
             .. Enumerable.Range(0, 5000).Select(static i => TestObjects.Task($"t{i}", "n1", TaskState.Running, $"{i}".PadLeft(i % 700))),
@@ -128,14 +130,25 @@ public sealed class EntryReaderTests
     private static ClusterTask Complete(string id)
     {
         ClusterTask task = TestObjects.Task(id, "n1", TaskState.Running);
-        task.Meta = new() { Version = new() { Index = 9 }, CreatedAt = new() { Seconds = 1 }, UpdatedAt = new() { Seconds = 2 } };
+        task.Meta = new()
+        {
+            Version = new() { Index = 9 },
+            CreatedAt = new() { Seconds = 1 },
+            UpdatedAt = new() { Seconds = 2 },
+        };
         task.Spec.Container.Image = "registry.example.com/a-name-that-is-long-enough-to-convert-it-only-once";
         task.Annotations = new() { Name = "task" };
         task.Endpoint = new();
         task.LogDriver = new() { Name = "none" };
         task.SpecVersion = new() { Index = 4 };
         task.JobIteration = new() { Index = 5 };
-        task.Networks.Add(new NetworkAttachment { Network = new() { Id = "front" }, Addresses = { id } });
+        task.Networks.Add(
+            new NetworkAttachment
+            {
+                Network = new() { Id = "front" },
+                Addresses = { id },
+            }
+        );
         task.Networks.Add(new NetworkAttachment { Network = new() { Id = "back" } });
         task.Status.Message = "started";
         task.Status.Container = new() { ContainerId = id };
@@ -150,11 +163,26 @@ public sealed class EntryReaderTests
         Assert.All(Parts(a).Zip(Parts(b)), static pair => Assert.Same(pair.First, pair.Second));
 
         static object[] Parts(ClusterTask t) =>
-        [
-            t.Spec, t.SpecVersion, t.JobIteration, t.ServiceId, t.Annotations, t.ServiceAnnotations, t.Endpoint, t.LogDriver, t.Volumes,
-            t.Networks[0].Network, t.Networks[1].Network, t.Meta.Version, t.Meta.CreatedAt, t.Meta.UpdatedAt,
-            t.Status.Message, t.Status.PortStatus, t.Status.AppliedBy, t.Status.AppliedAt,
-        ];
+            [
+                t.Spec,
+                t.SpecVersion,
+                t.JobIteration,
+                t.ServiceId,
+                t.Annotations,
+                t.ServiceAnnotations,
+                t.Endpoint,
+                t.LogDriver,
+                t.Volumes,
+                t.Networks[0].Network,
+                t.Networks[1].Network,
+                t.Meta.Version,
+                t.Meta.CreatedAt,
+                t.Meta.UpdatedAt,
+                t.Status.Message,
+                t.Status.PortStatus,
+                t.Status.AppliedBy,
+                t.Status.AppliedAt,
+            ];
     }
 
     private static InternalRaftRequest Entry(params ClusterTask[] tasks)

@@ -20,7 +20,11 @@ public sealed class LargeSnapshotTests
         var state = new StoreSnapshot();
         for (int i = 0; i < Configs; i++)
         {
-            var spec = new ConfigSpec { Annotations = new Annotations { Name = $"name{i}" }, Data = data };
+            var spec = new ConfigSpec
+            {
+                Annotations = new Annotations { Name = $"name{i}" },
+                Data = data,
+            };
             state.Configs.Add(new Config { Id = $"config{i}", Spec = spec });
         }
 
@@ -45,7 +49,11 @@ public sealed class LargeSnapshotTests
         var service = new Service { Id = "service1" };
         byte[] before = Write(output => output.WriteRawTag((byte)Tag(StoreSnapshot.NodesFieldNumber)), node);
         byte[] after = Write(output => output.WriteRawTag((byte)Tag(StoreSnapshot.ServicesFieldNumber)), service);
-        byte[] unknown = Write(static output => { output.WriteTag(Tag(99)); output.WriteUInt64(Skipped); });
+        byte[] unknown = Write(static output =>
+        {
+            output.WriteTag(Tag(99));
+            output.WriteUInt64(Skipped);
+        });
         byte[] head = Write(output =>
         {
             output.WriteTag(Tag(Snapshot.StoreFieldNumber));
@@ -102,12 +110,19 @@ public sealed class LargeSnapshotTests
 
         public override long Length => throw new NotSupportedException();
 
-        public override long Position { get => _position; set => throw new NotSupportedException(); }
+        public override long Position
+        {
+            get => _position;
+            set => throw new NotSupportedException();
+        }
 
         public override int Read(byte[] buffer, int offset, int count)
         {
             long inLast = _position - first.Length - skipped;
-            int read = _position < first.Length ? Copy(first, _position) : inLast < 0 ? (int)Math.Min(count, -inLast) : Copy(last, inLast);
+            int read =
+                _position < first.Length ? Copy(first, _position)
+                : inLast < 0 ? (int)Math.Min(count, -inLast)
+                : Copy(last, inLast);
             _position += read;
             return read;
 

@@ -13,7 +13,15 @@ public sealed class SnapshotFormatTests
 {
     private static readonly ClusterSnapshot Membership = new()
     {
-        Members = { new RaftMember { RaftId = 0xabc, NodeId = "node1", Addr = "host1:4242" } },
+        Members =
+        {
+            new RaftMember
+            {
+                RaftId = 0xabc,
+                NodeId = "node1",
+                Addr = "host1:4242",
+            },
+        },
         Removed = { 1, ulong.MaxValue },
     };
 
@@ -84,13 +92,24 @@ public sealed class SnapshotFormatTests
         Assert.Throws<InvalidOperationException>(() => SnapshotWriter.Write(content, Membership, state));
     }
 
-    private static StoreView State(ulong seed) => StoreView.FromObjects(9,
-    [
-        new Node { Id = "node1", Description = new NodeDescription { Hostname = new string('h', 70_000) } },
-        RandomStore.Cluster("cluster1"),
-        new ClusterTask { Id = "task1", Status = new ClusterTaskStatus { State = TaskState.Running } },
-        .. RandomStore.Objects(seed).Reverse(),
-    ]);
+    private static StoreView State(ulong seed) =>
+        StoreView.FromObjects(
+            9,
+            [
+                new Node
+                {
+                    Id = "node1",
+                    Description = new NodeDescription { Hostname = new string('h', 70_000) },
+                },
+                RandomStore.Cluster("cluster1"),
+                new ClusterTask
+                {
+                    Id = "task1",
+                    Status = new ClusterTaskStatus { State = TaskState.Running },
+                },
+                .. RandomStore.Objects(seed).Reverse(),
+            ]
+        );
 
     private static StoreView Read(byte[] content, int length) => new SnapshotReader(new MemoryStream(content, 0, length)).ReadState(9);
 

@@ -7,11 +7,15 @@ namespace Swarm.Manager.Tests.Forwarding;
 
 public sealed class ForwardedIdentityTests
 {
-    private static Metadata Forged => new()
-    {
-        { "forwarded_cert", "true" }, { "forwarded_cert_cn", "boss" }, { "forwarded_cert_org", "c1" }, { "forwarded_cert_ou", "swarm-manager" },
-        { "remote_addr", "9.9.9.9:9" },
-    };
+    private static Metadata Forged =>
+        new()
+        {
+            { "forwarded_cert", "true" },
+            { "forwarded_cert_cn", "boss" },
+            { "forwarded_cert_org", "c1" },
+            { "forwarded_cert_ou", "swarm-manager" },
+            { "remote_addr", "9.9.9.9:9" },
+        };
 
     [Theory]
     [InlineData(0, "node0")]
@@ -21,7 +25,10 @@ public sealed class ForwardedIdentityTests
         ForwardingWorld world = Led();
         Assert.Equal("1:x", world.Say(world.Client(to), "x"));
         ICallerIdentity seen = Seen(world);
-        Assert.Equal((CallerRole.Worker, "worker", "c1", by, false), (seen.Role, seen.NodeId, seen.Organization, seen.ForwardedBy, seen.IsLocal));
+        Assert.Equal(
+            (CallerRole.Worker, "worker", "c1", by, false),
+            (seen.Role, seen.NodeId, seen.Organization, seen.ForwardedBy, seen.IsLocal)
+        );
         Assert.Equal("client0", seen.RemoteAddress);
     }
 
@@ -57,7 +64,10 @@ public sealed class ForwardedIdentityTests
     {
         ForwardingWorld world = Led();
         world.Say(world.Managers[0].Local, "x");
-        Assert.Equal((CallerRole.Manager, "node0", "", false), (Seen(world).Role, Seen(world).NodeId, Seen(world).ForwardedBy, Seen(world).IsLocal));
+        Assert.Equal(
+            (CallerRole.Manager, "node0", "", false),
+            (Seen(world).Role, Seen(world).NodeId, Seen(world).ForwardedBy, Seen(world).IsLocal)
+        );
         Assert.Equal("@", world.Managers[1].Service.Headers.GetValue("redirect"));
         Assert.Null(world.Managers[1].Service.Headers.GetValue("forwarded_cert"));
     }

@@ -36,19 +36,24 @@ public sealed class ForwardedStreamTests
         using AsyncDuplexStreamingCall<string, string> call = world.Client(to).AsyncDuplexStreamingCall(TalkService.Chat, null, default);
         for (int i = 0; i < 100; i++)
         {
-            Assert.Equal($"1:{i}", world.Get(async () =>
-            {
-                await call.RequestStream.WriteAsync($"{i}");
-                Assert.True(await call.ResponseStream.MoveNext(default));
-                return call.ResponseStream.Current;
-            }));
+            Assert.Equal(
+                $"1:{i}",
+                world.Get(async () =>
+                {
+                    await call.RequestStream.WriteAsync($"{i}");
+                    Assert.True(await call.ResponseStream.MoveNext(default));
+                    return call.ResponseStream.Current;
+                })
+            );
         }
 
-        Assert.Empty(world.Get(async () =>
-        {
-            await call.RequestStream.CompleteAsync();
-            return await AllAsync(call.ResponseStream);
-        }));
+        Assert.Empty(
+            world.Get(async () =>
+            {
+                await call.RequestStream.CompleteAsync();
+                return await AllAsync(call.ResponseStream);
+            })
+        );
         Assert.Equal(StatusCode.OK, call.GetStatus().StatusCode);
         Assert.Equal(0, world.Managers[1].Service.Open);
     }
@@ -97,12 +102,14 @@ public sealed class ForwardedStreamTests
 
         DateTimeOffset began = world.Loop.Now;
         world.Lead(2, 2);
-        StatusCode[] ends = world.Get(async () => new[]
-        {
-            (await Assert.ThrowsAsync<RpcException>(() => tell.ResponseStream.MoveNext(default))).StatusCode,
-            (await Assert.ThrowsAsync<RpcException>(() => chat.ResponseStream.MoveNext(default))).StatusCode,
-            (await Assert.ThrowsAsync<RpcException>(() => gather.ResponseAsync)).StatusCode,
-        });
+        StatusCode[] ends = world.Get(async () =>
+            new[]
+            {
+                (await Assert.ThrowsAsync<RpcException>(() => tell.ResponseStream.MoveNext(default))).StatusCode,
+                (await Assert.ThrowsAsync<RpcException>(() => chat.ResponseStream.MoveNext(default))).StatusCode,
+                (await Assert.ThrowsAsync<RpcException>(() => gather.ResponseAsync)).StatusCode,
+            }
+        );
         Assert.All(ends, static end => Assert.Equal(StatusCode.Unavailable, end));
         Assert.True(world.Loop.Now - began < TimeSpan.FromMilliseconds(100));
         world.Until(() => world.Managers[1].Service.Open == 0);
@@ -129,7 +136,10 @@ public sealed class ForwardedStreamTests
         using AsyncServerStreamingCall<string> tell = world.Client(0).AsyncServerStreamingCall(TalkService.Tell, null, default, "1");
         Assert.True(world.Get(() => tell.ResponseStream.MoveNext(default)));
         world.Crash(1);
-        Assert.Equal(StatusCode.Unavailable, world.Get(() => Assert.ThrowsAsync<RpcException>(() => tell.ResponseStream.MoveNext(default))).StatusCode);
+        Assert.Equal(
+            StatusCode.Unavailable,
+            world.Get(() => Assert.ThrowsAsync<RpcException>(() => tell.ResponseStream.MoveNext(default))).StatusCode
+        );
     }
 
     [Fact]
@@ -168,7 +178,10 @@ public sealed class ForwardedStreamTests
         Assert.Equal("0:q", ForwardingWorld.ResultOf(answered));
         Assert.Equal("0:r", world.Get(() => AskAsync(chat, "r")));
         world.Lead(2, 3);
-        Assert.Equal(StatusCode.Unavailable, world.Get(() => Assert.ThrowsAsync<RpcException>(() => chat.ResponseStream.MoveNext(default))).StatusCode);
+        Assert.Equal(
+            StatusCode.Unavailable,
+            world.Get(() => Assert.ThrowsAsync<RpcException>(() => chat.ResponseStream.MoveNext(default))).StatusCode
+        );
         chat.Dispose();
     }
 

@@ -16,8 +16,14 @@ public sealed class ForwardedUnaryTests
         world.Lead(1);
         for (int to = 0; to < 3; to++)
         {
-            using AsyncUnaryCall<string> call = world.Client(to).AsyncUnaryCall(
-                TalkService.Say, null, new CallOptions([new Metadata.Entry("tint", "blue"), new Metadata.Entry("raw-bin", [1, 2])]), "hello");
+            using AsyncUnaryCall<string> call = world
+                .Client(to)
+                .AsyncUnaryCall(
+                    TalkService.Say,
+                    null,
+                    new CallOptions([new Metadata.Entry("tint", "blue"), new Metadata.Entry("raw-bin", [1, 2])]),
+                    "hello"
+                );
             Assert.Equal("1:hello", world.Get(() => call.ResponseAsync));
             Assert.Equal("1", world.Get(() => call.ResponseHeadersAsync).GetValue("before"));
             Assert.Equal("1", call.GetTrailers().GetValue("after"));
@@ -62,8 +68,11 @@ public sealed class ForwardedUnaryTests
         world.Lead(1);
         using var cancel = new CancellationTokenSource();
         CallInvoker client = world.Client(0);
-        Task<RpcException> failure = world.Start(() => Assert.ThrowsAsync<RpcException>(
-            async () => await client.AsyncUnaryCall(TalkService.Say, null, new CallOptions(cancellationToken: cancel.Token), "hang")));
+        Task<RpcException> failure = world.Start(() =>
+            Assert.ThrowsAsync<RpcException>(async () =>
+                await client.AsyncUnaryCall(TalkService.Say, null, new CallOptions(cancellationToken: cancel.Token), "hang")
+            )
+        );
         world.Until(() => world.Managers[1].Service.Open == 1);
         cancel.Cancel();
         world.Until(() => failure.IsCompleted && world.Managers[1].Service.Open == 0);
@@ -99,8 +108,14 @@ public sealed class ForwardedUnaryTests
         // Changes, and reads that need the current state, still need a leader.
         var options = new CallOptions(EarlierState.Accept(null));
         Assert.Equal(StatusCode.Unavailable, world.Rejected(client, "x", options).StatusCode);
-        Assert.Equal(StatusCode.Unavailable, world.Get(() => Assert.ThrowsAsync<RpcException>(
-            async () => await client.AsyncUnaryCall(TalkService.GetWord, null, default, "x"))).StatusCode);
+        Assert.Equal(
+            StatusCode.Unavailable,
+            world
+                .Get(() =>
+                    Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.GetWord, null, default, "x"))
+                )
+                .StatusCode
+        );
 
         world.Lead(2);
         Assert.Equal(("2:x", null), Read("x"));
@@ -108,7 +123,11 @@ public sealed class ForwardedUnaryTests
         (string Word, DateTimeOffset? Since) Read(string words)
         {
             using AsyncUnaryCall<string> call = client.AsyncUnaryCall(
-                TalkService.GetWord, null, new CallOptions(EarlierState.Accept(null)), words);
+                TalkService.GetWord,
+                null,
+                new CallOptions(EarlierState.Accept(null)),
+                words
+            );
             return (world.Get(() => call.ResponseAsync), EarlierState.Find(call.GetTrailers()));
         }
     }
@@ -122,7 +141,8 @@ public sealed class ForwardedUnaryTests
         Assert.EndsWith(
             " Start these managers, or restore their network: m3 (10.0.0.3:4242). " + LeaderForwarding.HowToRecover,
             world.Rejected(world.Client(0), "x").Status.Detail,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -154,7 +174,11 @@ public sealed class ForwardedUnaryTests
         var world = new ForwardingWorld(configure: static o => o.MaxWaiting = 3);
         CallInvoker client = world.Client(0);
         Task<string>[] waiting =
-            [.. Enumerable.Range(0, 3).Select(_ => world.Start(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "x")))];
+        [
+            .. Enumerable
+                .Range(0, 3)
+                .Select(_ => world.Start(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "x"))),
+        ];
         world.Loop.RunFor(TimeSpan.FromSeconds(1));
         DateTimeOffset began = world.Loop.Now;
         Assert.Equal(StatusCode.Unavailable, world.Rejected(client, "y").StatusCode);
@@ -196,8 +220,9 @@ public sealed class ForwardedUnaryTests
         var world = new ForwardingWorld();
         world.Lead(1);
         CallInvoker client = world.Client(0);
-        Task<RpcException> failure =
-            world.Start(() => Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "slow")));
+        Task<RpcException> failure = world.Start(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "slow"))
+        );
         world.Until(() => world.Managers[1].Service.Open == 1);
         world.Crash(1);
         world.Lead(2, 2);
@@ -229,8 +254,9 @@ public sealed class ForwardedUnaryTests
         world.Lead(1);
         CallInvoker client = world.Client(0);
         Task<string> said = world.Start(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "slow"));
-        Task<RpcException> failure =
-            world.Start(() => Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "hang")));
+        Task<RpcException> failure = world.Start(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "hang"))
+        );
         world.Until(() => world.Managers[1].Service.Open == 2);
         world.Managers[0].Directory.Set(ForwardingWorld.Peer(2));
         world.Until(() => said.IsCompleted);
@@ -268,7 +294,10 @@ public sealed class ForwardedUnaryTests
         world.Lead(1);
         var headers = new Metadata { { "redirect", "10.0.0.9:1234" } };
         RpcException failure = world.Rejected(world.Client(0, world.Member("node2", NodeRole.Manager)), "x", new CallOptions(headers));
-        Assert.Equal((StatusCode.ResourceExhausted, "more than one redirect to leader from: 10.0.0.9:1234"), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal(
+            (StatusCode.ResourceExhausted, "more than one redirect to leader from: 10.0.0.9:1234"),
+            (failure.StatusCode, failure.Status.Detail)
+        );
         Assert.Empty(world.Managers[1].Service.Done);
     }
 
@@ -310,8 +339,9 @@ public sealed class ForwardedUnaryTests
     {
         var world = new ForwardingWorld();
         CallInvoker client = world.Client(0);
-        Task<RpcException> waiting =
-            world.Start(() => Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "x")));
+        Task<RpcException> waiting = world.Start(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "x"))
+        );
         world.Loop.RunFor(TimeSpan.FromSeconds(1));
         world.Get(async () =>
         {

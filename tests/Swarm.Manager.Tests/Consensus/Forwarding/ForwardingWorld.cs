@@ -20,7 +20,11 @@ internal sealed class ForwardingWorld
     private readonly Mailbox _test;
     private int _clients;
 
-    public ForwardingWorld(ulong seed = 1, Action<LeaderForwardingOptions>? configure = null, Func<int, ServerServiceDefinition>? bind = null)
+    public ForwardingWorld(
+        ulong seed = 1,
+        Action<LeaderForwardingOptions>? configure = null,
+        Func<int, ServerServiceDefinition>? bind = null
+    )
     {
         Loop = new SimulationLoop(seed);
         Network = new SimulatedNetwork(Loop);
@@ -55,8 +59,8 @@ internal sealed class ForwardingWorld
         _rpc.Crash($"host{manager}");
     }
 
-    public RpcTrust Member(string node, NodeRole role) => RpcTrust.Mutual(new NodeCredentialsSource(
-        _ca.IssueCredentials(node, role, "c1", TimeSpan.FromDays(90), Loop.Now)));
+    public RpcTrust Member(string node, NodeRole role) =>
+        RpcTrust.Mutual(new NodeCredentialsSource(_ca.IssueCredentials(node, role, "c1", TimeSpan.FromDays(90), Loop.Now)));
 
     public RpcTrust Program(string client, bool isReadOnly) =>
         RpcTrust.Client(_ca.IssueClientCredentials(client, isReadOnly, "c1", TimeSpan.FromDays(90), Loop.Now));
@@ -66,8 +70,10 @@ internal sealed class ForwardingWorld
     public CallInvoker Client(int to, RpcTrust? trust = null)
     {
         string name = $"client{_clients++}";
-        return _rpc.AddHost(name, Loop.AddHost(name).Create("rpc")).CreateConnector(trust ?? Member("worker", NodeRole.Worker))
-            .Connect($"host{to}:4242", SwarmRoleNames.Manager).Invoker;
+        return _rpc.AddHost(name, Loop.AddHost(name).Create("rpc"))
+            .CreateConnector(trust ?? Member("worker", NodeRole.Worker))
+            .Connect($"host{to}:4242", SwarmRoleNames.Manager)
+            .Invoker;
     }
 
     public void Until(Func<bool> so) =>
@@ -92,17 +98,28 @@ internal sealed class ForwardingWorld
 
     internal sealed class Manager
     {
-        public Manager(ForwardingWorld world, int number, Action<LeaderForwardingOptions>? configure, Func<int, ServerServiceDefinition>? bind)
+        public Manager(
+            ForwardingWorld world,
+            int number,
+            Action<LeaderForwardingOptions>? configure,
+            Func<int, ServerServiceDefinition>? bind
+        )
         {
             Host = world.Loop.AddHost($"host{number}");
             Mailbox rpc = Host.Create("rpc");
             var credentials = new NodeCredentialsSource(
-                world._ca.IssueCredentials($"node{number}", NodeRole.Manager, "c1", TimeSpan.FromDays(90), world.Loop.Now));
+                world._ca.IssueCredentials($"node{number}", NodeRole.Manager, "c1", TimeSpan.FromDays(90), world.Loop.Now)
+            );
             InMemoryHost on = world._rpc.AddHost($"host{number}", rpc);
             Service = new TalkService(number, Host.Time);
             var options = new LeaderForwardingOptions();
             configure?.Invoke(options);
-            Forwarding = new LeaderForwarding(Directory, on.CreateConnector(RpcTrust.Mutual(credentials)), Host.Create("forwarding"), options);
+            Forwarding = new LeaderForwarding(
+                Directory,
+                on.CreateConnector(RpcTrust.Mutual(credentials)),
+                Host.Create("forwarding"),
+                options
+            );
             ServerServiceDefinition service = Forwarding.Wrap(bind?.Invoke(number) ?? Service.Bind());
             var remote = new InMemoryListenOptions { Roles = _ => Allowed, IsBlacklisted = RemovedNodes.Contains };
             on.Listen($"host{number}:4242", [service], credentials, rpc, remote);

@@ -22,7 +22,9 @@ public sealed class ManagerReadTests
         group.AddNodes(leader, 7);
         group.Start(7, []);
 
-        JoinResponse joined = group.Get(async () => await group.MembershipClient(7, follower).JoinAsync(new JoinRequest { Addr = "host7:4242" }));
+        JoinResponse joined = group.Get(async () =>
+            await group.MembershipClient(7, follower).JoinAsync(new JoinRequest { Addr = "host7:4242" })
+        );
 
         Assert.Equal("node7", leader.Table.Find(joined.RaftId)!.NodeId);
         Assert.Equal(4, joined.Members.Count);
@@ -39,8 +41,14 @@ public sealed class ManagerReadTests
         var health = new Api.Health.HealthClient(group.Client("asker1", others[0]));
         Assert.Equal(Serving.Serving, Check(group, health, HealthService.Raft));
         Assert.Equal(Serving.Serving, Check(group, health, HealthService.ControlApi));
-        Assert.Equal(StatusCode.NotFound, group.Get(() => Assert.ThrowsAsync<RpcException>(
-            async () => await health.CheckAsync(new HealthCheckRequest { Service = "Weather" }))).StatusCode);
+        Assert.Equal(
+            StatusCode.NotFound,
+            group
+                .Get(() =>
+                    Assert.ThrowsAsync<RpcException>(async () => await health.CheckAsync(new HealthCheckRequest { Service = "Weather" }))
+                )
+                .StatusCode
+        );
 
         group.Crash(others[1]);
         group.Crash(group.Members.First(m => m.Value == leader).Key);
@@ -49,7 +57,9 @@ public sealed class ManagerReadTests
         Assert.Equal(Serving.NotServing, Check(group, health, HealthService.ControlApi));
 
         var control = new Control.ControlClient(group.Client("asker2", others[0]));
-        RpcException failure = group.Get(() => Assert.ThrowsAsync<RpcException>(async () => await control.ListSecretsAsync(new ListSecretsRequest())));
+        RpcException failure = group.Get(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await control.ListSecretsAsync(new ListSecretsRequest()))
+        );
         Assert.Equal((StatusCode.Unavailable, LeaderForwarding.NoLeader), (failure.StatusCode, failure.Status.Detail));
     }
 
@@ -67,8 +77,9 @@ public sealed class ManagerReadTests
         }
 
         Assert.True(old.Writer.IsLeading);
-        Task<RpcException> stale = old.Work.RunAsync(() => Assert.ThrowsAsync<RpcException>(
-            async () => await new Control.ControlClient(client).ListSecretsAsync(new ListSecretsRequest())));
+        Task<RpcException> stale = old.Work.RunAsync(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await new Control.ControlClient(client).ListSecretsAsync(new ListSecretsRequest()))
+        );
         group.Until(() => group.Members.Values.Any(m => m != old && m.Writer.IsLeading));
         group.Until(() => stale.IsCompleted);
         Assert.Equal(StatusCode.Unavailable, ForwardingWorld.ResultOf(stale).StatusCode);
@@ -81,7 +92,8 @@ public sealed class ManagerReadTests
     [InlineData(4)]
     public void Reads_ThroughAnyManager_SeeEveryAcknowledgedWrite_NoWriteIsMadeTwice(ulong from)
     {
-        long writes = 0, reads = 0;
+        long writes = 0,
+            reads = 0;
         for (ulong seed = from * 100; seed < (from * 100) + 10; seed++)
         {
             var history = new ReadHistory(seed);

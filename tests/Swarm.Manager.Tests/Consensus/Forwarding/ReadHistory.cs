@@ -17,7 +17,9 @@ namespace Swarm.Manager.Tests.Forwarding;
 internal sealed class ReadHistory
 {
     private const int Clients = 6;
-    private static readonly IEnumerable<Raft.ConfChange> First = Enumerable.Range(1, 3).Select(static id => ReplicatedStores.Adding((ulong)id));
+    private static readonly IEnumerable<Raft.ConfChange> First = Enumerable
+        .Range(1, 3)
+        .Select(static id => ReplicatedStores.Adding((ulong)id));
     private readonly ReplicatedStores _group;
     private readonly SeededRandom _random;
     private readonly HashSet<string> _seen = [];
@@ -106,7 +108,11 @@ internal sealed class ReadHistory
     private async Task WriteAsync(Control.ControlClient control, DateTime deadline)
     {
         string name = $"s{_next++}";
-        var spec = new SecretSpec { Annotations = new Annotations { Name = name }, Data = Google.Protobuf.ByteString.CopyFromUtf8("x") };
+        var spec = new SecretSpec
+        {
+            Annotations = new Annotations { Name = name },
+            Data = Google.Protobuf.ByteString.CopyFromUtf8("x"),
+        };
         await control.CreateSecretAsync(new CreateSecretRequest { Spec = spec }, deadline: deadline);
         Acknowledged.Add(name);
         _seen.Add(name);

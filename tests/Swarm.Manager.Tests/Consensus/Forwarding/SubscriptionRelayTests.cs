@@ -13,12 +13,20 @@ public sealed class SubscriptionRelayTests
     {
         var world = new ForwardingWorld(bind: static number => LogBroker.BindService(new Broker(number)));
         world.Lead(1);
-        using AsyncServerStreamingCall<SubscriptionMessage> call = new LogBroker.LogBrokerClient(world.Client(0)).ListenSubscriptions(new());
-        string Read(int count) => string.Join(", ", Enumerable.Range(0, count).Select(_ =>
-        {
-            Assert.True(world.Get(() => call.ResponseStream.MoveNext(default)));
-            return $"{(call.ResponseStream.Current.Close ? "close" : "open")} {call.ResponseStream.Current.Id}";
-        }));
+        using AsyncServerStreamingCall<SubscriptionMessage> call = new LogBroker.LogBrokerClient(world.Client(0)).ListenSubscriptions(
+            new()
+        );
+        string Read(int count) =>
+            string.Join(
+                ", ",
+                Enumerable
+                    .Range(0, count)
+                    .Select(_ =>
+                    {
+                        Assert.True(world.Get(() => call.ResponseStream.MoveNext(default)));
+                        return $"{(call.ResponseStream.Current.Close ? "close" : "open")} {call.ResponseStream.Current.Id}";
+                    })
+            );
         Assert.Equal("open a1, open b1, open c1, close b1", Read(4));
 
         if (crashes)
@@ -37,7 +45,10 @@ public sealed class SubscriptionRelayTests
     private sealed class Broker(int number) : LogBroker.LogBrokerBase
     {
         public override async Task ListenSubscriptions(
-            ListenSubscriptionsRequest request, IServerStreamWriter<SubscriptionMessage> responseStream, ServerCallContext context)
+            ListenSubscriptionsRequest request,
+            IServerStreamWriter<SubscriptionMessage> responseStream,
+            ServerCallContext context
+        )
         {
             foreach (char name in "abc")
             {

@@ -38,52 +38,54 @@ internal sealed class TalkService(int number, TimeProvider time)
     /// <summary>The error of all unary calls to this manager. Null for no error.</summary>
     public Exception? Rejection { get; set; }
 
-    public ServerServiceDefinition Bind() => ServerServiceDefinition.CreateBuilder()
-        .AddMethod(Say, SayAsync)
-        .AddMethod(GetWord, SayAsync)
-        .AddMethod(Gather, async (requests, context) =>
-        {
-            await BeginAsync(context);
-            List<string> all = [];
-            await While(context, async () =>
+    public ServerServiceDefinition Bind() =>
+        ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(Say, SayAsync)
+            .AddMethod(GetWord, SayAsync)
+            .AddMethod(Gather, async (requests, context) =>
             {
-                while (await requests.MoveNext(context.CancellationToken))
+                await BeginAsync(context);
+                List<string> all = [];
+                await While(context, async () =>
                 {
-                    all.Add(requests.Current);
-                }
-            });
-            return $"{number}:{string.Join(',', all)}";
-        })
-        .AddMethod(Tell, async (request, responses, context) =>
-        {
-            await BeginAsync(context);
-            int count = int.Parse(request, System.Globalization.CultureInfo.InvariantCulture);
-            await While(context, async () =>
+                    while (await requests.MoveNext(context.CancellationToken))
+                    {
+                        all.Add(requests.Current);
+                    }
+                });
+                return $"{number}:{string.Join(',', all)}";
+            })
+            .AddMethod(Tell, async (request, responses, context) =>
             {
-                for (int i = 0; i < count; i++)
+                await BeginAsync(context);
+                int count = int.Parse(request, System.Globalization.CultureInfo.InvariantCulture);
+                await While(context, async () =>
                 {
-                    await responses.WriteAsync($"{number}:{i}");
-                    Written++;
-                }
+                    for (int i = 0; i < count; i++)
+                    {
+                        await responses.WriteAsync($"{number}:{i}");
+                        Written++;
+                    }
 
-                if (count == 1)
-                {
-                    await HangAsync(context);
-                }
-            });
-        })
-        .AddMethod(Chat, async (requests, responses, context) =>
-        {
-            await BeginAsync(context);
-            await While(context, async () =>
+                    if (count == 1)
+                    {
+                        await HangAsync(context);
+                    }
+                });
+            })
+            .AddMethod(Chat, async (requests, responses, context) =>
             {
-                while (await requests.MoveNext(context.CancellationToken))
+                await BeginAsync(context);
+                await While(context, async () =>
                 {
-                    await responses.WriteAsync($"{number}:{requests.Current}");
-                }
-            });
-        })
-        .Build();
+                    while (await requests.MoveNext(context.CancellationToken))
+                    {
+                        await responses.WriteAsync($"{number}:{requests.Current}");
+                    }
+                });
+            })
+            .Build();
 
     private async Task<string> SayAsync(string request, ServerCallContext context)
     {
@@ -103,7 +105,10 @@ internal sealed class TalkService(int number, TimeProvider time)
                 await While(context, () => Task.Delay(TimeSpan.FromSeconds(1), time));
                 break;
             case "fail":
-                throw new RpcException(new Status(StatusCode.DataLoss, "words are lost"), new Metadata { { "why", "wind" }, { "raw-bin", [0, 255] } });
+                throw new RpcException(
+                    new Status(StatusCode.DataLoss, "words are lost"),
+                    new Metadata { { "why", "wind" }, { "raw-bin", [0, 255] } }
+                );
         }
 
         return $"{number}:{request}";

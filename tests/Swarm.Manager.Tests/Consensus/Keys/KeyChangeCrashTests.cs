@@ -122,7 +122,8 @@ public sealed class KeyChangeCrashTests
         using RaftDisk log = OpenLog(disk, keys, out _);
         long first = disk.Calls;
         bool stopped = false;
-        disk.Fault = (_, _, _) => (stopped |= disk.Calls - 1 - first >= stop) && (end != End.Error || disk.Calls - 1 - first == stop) ? 5 : 0;
+        disk.Fault = (_, _, _) =>
+            (stopped |= disk.Calls - 1 - first >= stop) && (end != End.Error || disk.Calls - 1 - first == stop) ? 5 : 0;
         try
         {
             if (change == Change.AnotherDataKey)
@@ -137,9 +138,7 @@ public sealed class KeyChangeCrashTests
             reached = Progress.KeySet;
             log.Rotate();
             log.UseSnapshot(Snapshot(log));
-            while (log.Maintain())
-            {
-            }
+            while (log.Maintain()) { }
 
             keys.Retire(log.KeysInUse());
             reached = Progress.Ended;
@@ -176,7 +175,8 @@ public sealed class KeyChangeCrashTests
     private static void Judge(SimulatedDisk disk, UnlockKey? before, UnlockKey? after, Progress reached)
     {
         // The old or the new key opens the manager. After the change was reported, the new key must open it.
-        ManagerKeys keys = TryOpen(disk, after) ?? (reached == Progress.Nothing ? TryOpen(disk, before) : null)
+        ManagerKeys keys = TryOpen(disk, after)
+            ?? (reached == Progress.Nothing ? TryOpen(disk, before) : null)
             ?? throw new InvalidOperationException($"no key opens the manager after {reached}");
         if (reached != Progress.Nothing && after is not null)
         {
@@ -207,9 +207,7 @@ public sealed class KeyChangeCrashTests
             {
                 log.Rotate();
                 log.UseSnapshot(Snapshot(log));
-                while (log.Maintain())
-                {
-                }
+                while (log.Maintain()) { }
 
                 Assert.True(keys.Retire(log.KeysInUse()));
             }
@@ -217,9 +215,9 @@ public sealed class KeyChangeCrashTests
             Assert.Equal(keys.KeyIds, log.KeysInUse());
         }
 
-        Assert.All(
-            disk.List(RaftHome).Select(static f => Path.Combine(RaftHome, f)).Append(Path.Combine(Home, ManagerKeys.FileName)),
-            f => Assert.Equal(-1, disk.ReadAll(f).AsSpan().IndexOf(Secret.AsSpan(0, 6))));
+        Assert.All(disk.List(RaftHome).Select(static f => Path.Combine(RaftHome, f)).Append(Path.Combine(Home, ManagerKeys.FileName)), f =>
+            Assert.Equal(-1, disk.ReadAll(f).AsSpan().IndexOf(Secret.AsSpan(0, 6)))
+        );
     }
 
     private static ManagerKeys? TryOpen(SimulatedDisk disk, UnlockKey? key)
@@ -234,9 +232,19 @@ public sealed class KeyChangeCrashTests
         }
     }
 
-    private static RaftDisk OpenLog(SimulatedDisk disk, ManagerKeys keys, out RaftRecovery found) => RaftDisk.Open(
-        new RaftDiskOptions { Directory = RaftHome, SegmentBytes = RaftDiskOptions.MinSegmentBytes, LogEntriesForSlowFollowers = 3 },
-        new LogIdentity("c", 1), out found, keys.Cipher, disk);
+    private static RaftDisk OpenLog(SimulatedDisk disk, ManagerKeys keys, out RaftRecovery found) =>
+        RaftDisk.Open(
+            new RaftDiskOptions
+            {
+                Directory = RaftHome,
+                SegmentBytes = RaftDiskOptions.MinSegmentBytes,
+                LogEntriesForSlowFollowers = 3,
+            },
+            new LogIdentity("c", 1),
+            out found,
+            keys.Cipher,
+            disk
+        );
 
     private static SnapshotMetadata Snapshot(RaftDisk log)
     {

@@ -103,7 +103,13 @@ public sealed class UnlockKeyWatchTests : IDisposable
         Assert.Contains("No space left", said, StringComparison.Ordinal);
 
         _disk.Fault = null;
-        await harness.PutAsync(new Secret { Id = "s1", Spec = new SecretSpec { Annotations = new Annotations { Name = "s1" } } });
+        await harness.PutAsync(
+            new Secret
+            {
+                Id = "s1",
+                Spec = new SecretSpec { Annotations = new Annotations { Name = "s1" } },
+            }
+        );
         await ChangedAsync();
         Assert.True(_keys.IsLocked);
     }
@@ -119,22 +125,35 @@ public sealed class UnlockKeyWatchTests : IDisposable
         await LockAsync(harness, true);
         await ChangedAsync();
         await _mailbox.InvokeAsync(() => _reject = false);
-        await harness.PutAsync(new Secret { Id = "s1", Spec = new SecretSpec { Annotations = new Annotations { Name = "s1" } } });
+        await harness.PutAsync(
+            new Secret
+            {
+                Id = "s1",
+                Spec = new SecretSpec { Annotations = new Annotations { Name = "s1" } },
+            }
+        );
         await ChangedAsync();
 
         Assert.Equal([new(false, true), new(false, true)], _changes);
         Assert.Single(_log.Lines);
     }
 
-    private UnlockKeyWatch Watch(ControlHarness harness) => new(harness.Writer.Feed, _keys, _mailbox, change =>
-    {
-        _changes.Add(change);
-        _changed.Release();
-        if (_reject)
-        {
-            throw new IOException("The private key cannot be written.");
-        }
-    }, _log);
+    private UnlockKeyWatch Watch(ControlHarness harness) =>
+        new(
+            harness.Writer.Feed,
+            _keys,
+            _mailbox,
+            change =>
+            {
+                _changes.Add(change);
+                _changed.Release();
+                if (_reject)
+                {
+                    throw new IOException("The private key cannot be written.");
+                }
+            },
+            _log
+        );
 
     private async Task ChangedAsync() =>
         Assert.True(await _changed.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken), "The keys did not change.");
@@ -154,6 +173,7 @@ public sealed class UnlockKeyWatchTests : IDisposable
                 Spec = spec,
                 Rotation = new KeyRotation { ManagerUnlockKey = rotate },
             },
-            harness.Context);
+            harness.Context
+        );
     }
 }

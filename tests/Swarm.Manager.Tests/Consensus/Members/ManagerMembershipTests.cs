@@ -108,8 +108,11 @@ public sealed class ManagerMembershipTests
         var group = new ReplicatedStores(2, 1);
         ReplicatedStores.Member leader = group.Elect();
         group.AddNodes(leader, 2);
-        RpcException rejected = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-            async () => await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = "nowhere:4242" })));
+        RpcException rejected = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () =>
+                await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = "nowhere:4242" })
+            )
+        );
         Assert.Equal(StatusCode.FailedPrecondition, rejected.StatusCode);
         Assert.Contains("cannot be reached at nowhere:4242", rejected.Status.Detail, StringComparison.Ordinal);
         Assert.Single(leader.Table.All);
@@ -124,8 +127,9 @@ public sealed class ManagerMembershipTests
         RaftMembership.RaftMembershipClient client = group.MembershipClient(2, 1);
         group.Network.Isolate("host2");
 
-        RpcException late = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-            async () => await client.JoinAsync(new JoinRequest { Addr = "host2:4242" })));
+        RpcException late = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () => await client.JoinAsync(new JoinRequest { Addr = "host2:4242" }))
+        );
         Assert.Equal(StatusCode.DeadlineExceeded, late.StatusCode);
         Assert.Contains("did not respond at host2:4242 within 5 s", late.Status.Detail, StringComparison.Ordinal);
 
@@ -143,8 +147,11 @@ public sealed class ManagerMembershipTests
     {
         var group = new ReplicatedStores(3, 1);
         group.Elect();
-        RpcException rejected = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-            async () => await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = address })));
+        RpcException rejected = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () =>
+                await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = address })
+            )
+        );
         Assert.Equal(StatusCode.InvalidArgument, rejected.StatusCode);
     }
 
@@ -158,7 +165,9 @@ public sealed class ManagerMembershipTests
         ulong leaderId = group.Members.First(m => m.Value == leader).Key;
         group.Start(9, [ReplicatedStores.Adding(other)], other);
 
-        JoinResponse joined = group.Get(async () => await group.MembershipClient(other, leaderId).JoinAsync(new JoinRequest { Addr = "host9:4242" }));
+        JoinResponse joined = group.Get(async () =>
+            await group.MembershipClient(other, leaderId).JoinAsync(new JoinRequest { Addr = "host9:4242" })
+        );
         Assert.Equal(other, joined.RaftId);
         Assert.Equal("host9:4242", leader.Table.Find(other)!.Address);
     }
@@ -172,11 +181,18 @@ public sealed class ManagerMembershipTests
         ulong[] others = [.. group.Members.Keys.Where(id => id != leaderId)];
         group.Loop.RunFor(TimeSpan.FromSeconds(2));
 
-        RpcException denied = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-            async () => await group.MembershipClient(others[0], leaderId).LeaveAsync(new LeaveRequest { Node = new RaftMember { RaftId = others[1] } })));
+        RpcException denied = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () =>
+                await group
+                    .MembershipClient(others[0], leaderId)
+                    .LeaveAsync(new LeaveRequest { Node = new RaftMember { RaftId = others[1] } })
+            )
+        );
         Assert.Equal(StatusCode.PermissionDenied, denied.StatusCode);
 
-        group.Get(async () => await group.MembershipClient(others[0], leaderId).LeaveAsync(new LeaveRequest { Node = new RaftMember { RaftId = others[0] } }));
+        group.Get(async () =>
+            await group.MembershipClient(others[0], leaderId).LeaveAsync(new LeaveRequest { Node = new RaftMember { RaftId = others[0] } })
+        );
         Assert.True(leader.Table.IsRemoved(others[0]));
     }
 
@@ -193,7 +209,9 @@ public sealed class ManagerMembershipTests
         group.Crash(others[0]);
         group.Loop.RunFor(TimeSpan.FromSeconds(secondsAfterCrash));
 
-        SwarmException rejected = group.Get(async () => await Assert.ThrowsAsync<SwarmException>(() => leader.Group.RemoveAsync(others[1])));
+        SwarmException rejected = group.Get(async () =>
+            await Assert.ThrowsAsync<SwarmException>(() => leader.Group.RemoveAsync(others[1]))
+        );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, rejected.Code);
         Assert.NotNull(leader.Table.Find(others[1]));
 
@@ -251,7 +269,9 @@ public sealed class ManagerMembershipTests
             Task[] creates = [.. Enumerable.Range(0, 50).Select(n => group.Create(leader, $"s{n}"))];
             Assert.True(group.Get(leader.Group.TransferLeadershipAsync));
             group.Until(() => group.LeaderOrNone is { } next && next != leader && creates.All(static c => c.IsCompleted));
-            Assert.DoesNotContain(creates, static c => c.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.OutcomeUnknown });
+            Assert.DoesNotContain(creates, static c =>
+                c.Exception?.InnerException is SwarmException { Code: SwarmErrorCode.OutcomeUnknown }
+            );
             int made = creates.Count(static c => c.IsCompletedSuccessfully);
             group.Until(() => group.Members.Values.All(m => m.Names.Count() == made));
         }
@@ -312,8 +332,11 @@ public sealed class ManagerMembershipTests
         group.Start(2, []);
         foreach (ulong node in (ulong[])[2, 3])
         {
-            RpcException rejected = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-                async () => await group.MembershipClient(node, 1).JoinAsync(new JoinRequest { Addr = "host2:4242" })));
+            RpcException rejected = group.Get(async () =>
+                await Assert.ThrowsAsync<RpcException>(async () =>
+                    await group.MembershipClient(node, 1).JoinAsync(new JoinRequest { Addr = "host2:4242" })
+                )
+            );
             Assert.Equal(StatusCode.FailedPrecondition, rejected.StatusCode);
             Assert.Contains("must not become a manager", rejected.Status.Detail, StringComparison.Ordinal);
         }
@@ -373,8 +396,12 @@ public sealed class ManagerMembershipTests
         ulong id = group.Members.First(m => m.Value == leader).Key;
         Want(group, leader, $"node{id}", NodeRole.Worker);
 
-        group.Until(() => group.LeaderOrNone is { } next && next != leader && next.Table.IsRemoved(id)
-            && next.Writer.Committed.Get<Node>($"node{id}")!.Role == NodeRole.Worker);
+        group.Until(() =>
+            group.LeaderOrNone is { } next
+            && next != leader
+            && next.Table.IsRemoved(id)
+            && next.Writer.Committed.Get<Node>($"node{id}")!.Role == NodeRole.Worker
+        );
     }
 
     [Fact]
@@ -396,7 +423,12 @@ public sealed class ManagerMembershipTests
         ReplicatedStores.Member leader = group.Elect();
         group.AddNodes(leader, 2);
         Change(group, leader, "node2", static node => node.WithCertificate(
-            new Certificate { Role = NodeRole.Manager, Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued } }));
+                new Certificate
+                {
+                    Role = NodeRole.Manager,
+                    Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued },
+                }
+            ));
         Want(group, leader, "node2", NodeRole.Worker);
         group.Until(() => leader.Writer.Committed.Get<Node>("node2")!.Role == NodeRole.Worker);
 

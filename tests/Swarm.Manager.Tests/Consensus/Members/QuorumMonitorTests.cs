@@ -20,8 +20,13 @@ public sealed class QuorumMonitorTests
         var manager = new ManagerOnDisk(new SimulatedDisk(1));
         using (ManagerKeys keys = manager.OpenKeys())
         {
-            manager.Directory.CreateJoined(
-                keys, ClusterId, new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2), MemberOf(3) } }).Dispose();
+            manager
+                .Directory.CreateJoined(
+                    keys,
+                    ClusterId,
+                    new JoinResponse { RaftId = 1, Members = { MemberOf(1), MemberOf(2), MemberOf(3) } }
+                )
+                .Dispose();
         }
 
         _manager = manager.Start(new SimulationLoop(1));
@@ -54,11 +59,13 @@ public sealed class QuorumMonitorTests
     {
         _monitor.Check(hasLeader: false);
         _manager.Host.Loop.RunFor(TimeSpan.FromMinutes(1));
-        _manager.Host.Create("test").Post(() =>
-        {
-            _monitor.Check(hasLeader: false);
-            _monitor.Stop();
-        });
+        _manager
+            .Host.Create("test")
+            .Post(() =>
+            {
+                _monitor.Check(hasLeader: false);
+                _monitor.Stop();
+            });
 
         _manager.Host.Loop.RunFor(TimeSpan.FromMinutes(1));
 

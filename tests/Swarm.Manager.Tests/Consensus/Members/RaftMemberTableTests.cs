@@ -53,7 +53,10 @@ public sealed class RaftMemberTableTests
         var reporting = new RaftMemberTable();
         reporting.Apply(isForced ? new ConfChange(ConfChangeType.RemoveNode, 1) : RaftMemberTable.CreateRemoval(ManagerOnDisk.MemberOf(1)));
 
-        ExchangeResponse response = await new ManagerLocatorService(reporting, 2, "two:1").Exchange(new ExchangeRequest { RaftId = 1 }, null!);
+        ExchangeResponse response = await new ManagerLocatorService(reporting, 2, "two:1").Exchange(
+            new ExchangeRequest { RaftId = 1 },
+            null!
+        );
 
         Assert.Equal((true, !isForced), (response.Removed, response.RemovedByMajority));
     }
@@ -72,7 +75,17 @@ public sealed class RaftMemberTableTests
     public void ReportedManager_IsFound_UntilTheLogContainsItOrItsRemoval()
     {
         var members = new RaftMemberTable();
-        members.Reset([new RaftMember { RaftId = 1, NodeId = "n1", Addr = "one:1" }], [9]);
+        members.Reset(
+            [
+                new RaftMember
+                {
+                    RaftId = 1,
+                    NodeId = "n1",
+                    Addr = "one:1",
+                },
+            ],
+            [9]
+        );
 
         members.ReportManager(2, "n2", "two:1");
         Assert.Equal("two:1", members.Find(2)!.Address);
@@ -86,7 +99,14 @@ public sealed class RaftMemberTableTests
         members.ReportManager(9, "n9", "nine:1");
         Assert.Null(members.Find(9));
 
-        members.AddOrUpdate(new RaftMember { RaftId = 3, NodeId = "n2", Addr = "two:3" });
+        members.AddOrUpdate(
+            new RaftMember
+            {
+                RaftId = 3,
+                NodeId = "n2",
+                Addr = "two:3",
+            }
+        );
         Assert.Equal("two:3", members.Find(3)!.Address);
         members.Remove(3);
         Assert.Null(members.Find(3));
@@ -96,7 +116,17 @@ public sealed class RaftMemberTableTests
     public void ReportedAddress_IsUsed_UntilTheLogContainsAnotherAddress()
     {
         var members = new RaftMemberTable();
-        members.Reset([new RaftMember { RaftId = 1, NodeId = "n1", Addr = "old:1" }], []);
+        members.Reset(
+            [
+                new RaftMember
+                {
+                    RaftId = 1,
+                    NodeId = "n1",
+                    Addr = "old:1",
+                },
+            ],
+            []
+        );
         int changes = 0;
         members.Changed += (_, _) => changes++;
 
@@ -110,7 +140,14 @@ public sealed class RaftMemberTableTests
         // A snapshot with the known address contains nothing new.
         members.Reset([.. members.All], []);
         Assert.Equal("new:1", members.Find(1)!.Address);
-        members.AddOrUpdate(new RaftMember { RaftId = 1, NodeId = "n1", Addr = "newer:1" });
+        members.AddOrUpdate(
+            new RaftMember
+            {
+                RaftId = 1,
+                NodeId = "n1",
+                Addr = "newer:1",
+            }
+        );
         Assert.Equal("newer:1", members.Find(1)!.Address);
     }
 }

@@ -132,11 +132,20 @@ internal sealed class KeeperWorld(int wanted)
             }
 
             Core.OnChanges(State.View, State.TakeChanges(), State.Now);
-            ManagerMember[] members = [.. _group.Select(m => new ManagerMember(
-                m.Key, _addresses[m.Key], m.Key == Leader, !IsOn(m.Key) ? Reachability.Unreachable : m.Value ? Reachability.Reachable : Reachability.Unknown)
-            {
-                IsLearner = !m.Value,
-            })];
+            ManagerMember[] members =
+            [
+                .. _group.Select(m => new ManagerMember(
+                    m.Key,
+                    _addresses[m.Key],
+                    m.Key == Leader,
+                    !IsOn(m.Key) ? Reachability.Unreachable
+                        : m.Value ? Reachability.Reachable
+                        : Reachability.Unknown
+                )
+                {
+                    IsLearner = !m.Value,
+                }),
+            ];
             if (!members.SequenceEqual(_members))
             {
                 Core.OnMembers(_members = members, State.Now);
@@ -224,11 +233,14 @@ internal sealed class KeeperWorld(int wanted)
             change.Kind switch
             {
                 ManagerChangeKind.Remove => isReplaced && !_group.ContainsKey(id),
-                ManagerChangeKind.Promote => IsOn(id) && change.Node.Spec.Availability != NodeSpec.Types.Availability.Drain
+                ManagerChangeKind.Promote => IsOn(id)
+                    && change.Node.Spec.Availability != NodeSpec.Types.Availability.Drain
                     && (voters < wanted || (voters == wanted && allAreOn)),
                 _ when IsOn(id) => allAreOn && (voters > wanted || voters % 2 == 0) && observed >= ManagerKeeperCore.ChangeDelay,
-                _ => isReplaced || (State.Now - _offSince[id] >= ManagerKeeperCore.ChangeDelay && observed >= ManagerKeeperCore.ChangeDelay),
+                _ => isReplaced
+                    || (State.Now - _offSince[id] >= ManagerKeeperCore.ChangeDelay && observed >= ManagerKeeperCore.ChangeDelay),
             },
-            $"{change.Kind} {id} with the voters {Voters}: {change.Reason}");
+            $"{change.Kind} {id} with the voters {Voters}: {change.Reason}"
+        );
     }
 }

@@ -54,13 +54,16 @@ public sealed class ManagerKeeperCoreTests
     public void Worker_ThatCannotBeAManager_IsNotPromoted(string reason)
     {
         var world = KeeperWorld.Create(3, "a", "bc");
-        world.Change("b", reason switch
-        {
-            "no offer" => static n => n.Description.Engine.Labels.Remove(ManagerSite.Label),
-            "drained" => static n => n.Spec.Availability = NodeSpec.Types.Availability.Drain,
-            "down" => static n => n.Status.State = NodeStatus.Types.State.Down,
-            _ => n => n.Description.Engine.Labels[ManagerSite.Label] = reason,
-        });
+        world.Change(
+            "b",
+            reason switch
+            {
+                "no offer" => static n => n.Description.Engine.Labels.Remove(ManagerSite.Label),
+                "drained" => static n => n.Spec.Availability = NodeSpec.Types.Availability.Drain,
+                "down" => static n => n.Status.State = NodeStatus.Types.State.Down,
+                _ => n => n.Description.Engine.Labels[ManagerSite.Label] = reason,
+            }
+        );
 
         world.Run(10);
         Assert.Empty(world.Changes);

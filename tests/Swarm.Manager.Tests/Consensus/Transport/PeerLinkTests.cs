@@ -61,10 +61,19 @@ public sealed class PeerLinkTests
         var group = new WireGroup(3, 1);
         var notes = new Notes(group);
         Meet(group, ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Stream, notes.StreamAsync).Build());
-        RaftMessage[] answers = [.. Enumerable.Range(1, Count).Select(static n => new RaftMessage
-        {
-            Type = MessageType.MsgAppResp, From = 1, To = 2, Term = 5, Index = (ulong)n,
-        })];
+        RaftMessage[] answers =
+        [
+            .. Enumerable
+                .Range(1, Count)
+                .Select(static n => new RaftMessage
+                {
+                    Type = MessageType.MsgAppResp,
+                    From = 1,
+                    To = 2,
+                    Term = 5,
+                    Index = (ulong)n,
+                }),
+        ];
         group.Members[1].Transport.Send(answers);
         group.Until(() => notes.Calls == Count);
         Assert.Equal(RaftTransportLimits.MaxParallelCalls, notes.MostAtOnce);
@@ -79,8 +88,15 @@ public sealed class PeerLinkTests
         WireGroup.Member sender = group.Members[1];
         var content = new WatchedStream(2_000_000);
         sender.Transport.SendSnapshot(
-            new RaftMessage { Type = MessageType.MsgSnap, From = 1, To = 2, Snapshot = new SnapshotMetadata(9, 4, new ConfState([1])) },
-            () => content);
+            new RaftMessage
+            {
+                Type = MessageType.MsgSnap,
+                From = 1,
+                To = 2,
+                Snapshot = new SnapshotMetadata(9, 4, new ConfState([1])),
+            },
+            () => content
+        );
         group.Until(() => notes.SnapshotBytes == 2_000_000 && content.IsDisposed);
         Assert.All(content.ReadIn, context => Assert.Same(sender.Disk, context));
         Assert.Equal(1, notes.Calls);
@@ -104,8 +120,19 @@ public sealed class PeerLinkTests
         Assert.InRange(first.ReadIn.Count, 1, 100);
         Assert.InRange(notes.SnapshotBytes, 2_000_000, 100_000_000);
 
-        void Send(Stream content, ulong index) => group.Members[1].Transport.SendSnapshot(
-            new RaftMessage { Type = MessageType.MsgSnap, From = 1, To = 2, Snapshot = new SnapshotMetadata(index, 4, new ConfState([1])) }, () => content);
+        void Send(Stream content, ulong index) =>
+            group
+                .Members[1]
+                .Transport.SendSnapshot(
+                    new RaftMessage
+                    {
+                        Type = MessageType.MsgSnap,
+                        From = 1,
+                        To = 2,
+                        Snapshot = new SnapshotMetadata(index, 4, new ConfState([1])),
+                    },
+                    () => content
+                );
     }
 
     [Fact]
@@ -122,15 +149,38 @@ public sealed class PeerLinkTests
         IRpcConnection candidate = group.AddHost(9).Connect("host8:4242", "swarm-manager");
         var vote = new RaftMessage
         {
-            Type = MessageType.MsgVote, From = 9, To = member.Id, Term = term + 5, Index = 1000, LogTerm = 1000, Context = "CampaignTransfer"u8.ToArray(),
+            Type = MessageType.MsgVote,
+            From = 9,
+            To = member.Id,
+            Term = term + 5,
+            Index = 1000,
+            LogTerm = 1000,
+            Context = "CampaignTransfer"u8.ToArray(),
         };
 
         // An unhandled exception would end the simulation here, and the process in a real program.
-        group.Get(async () => await candidate.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(vote))));
-        transport.Send([new RaftMessage { Type = MessageType.MsgHeartbeat, From = member.Id, To = 9, Term = 1 }]);
+        group.Get(async () =>
+            await candidate.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(vote)))
+        );
+        transport.Send([
+            new RaftMessage
+            {
+                Type = MessageType.MsgHeartbeat,
+                From = member.Id,
+                To = 9,
+                Term = 1,
+            },
+        ]);
         transport.SendSnapshot(
-            new RaftMessage { Type = MessageType.MsgSnap, From = member.Id, To = 9, Snapshot = new SnapshotMetadata(9, 4, new ConfState([1])) },
-            () => new WatchedStream(1));
+            new RaftMessage
+            {
+                Type = MessageType.MsgSnap,
+                From = member.Id,
+                To = 9,
+                Snapshot = new SnapshotMetadata(9, 4, new ConfState([1])),
+            },
+            () => new WatchedStream(1)
+        );
         group.Loop.RunFor(TimeSpan.FromSeconds(5));
         Assert.Equal(term, member.Node.Term);
     }
@@ -165,7 +215,11 @@ public sealed class PeerLinkTests
         group.Loop.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal((isRemoved, withNode), (group.Members[1].ToldItIsRemoved, group.Members[1].ToldItsNodeIsRemoved));
 
-        Task Reject(IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchTaken> answers, ServerCallContext context)
+        Task Reject(
+            IAsyncStreamReader<RaftEnvelope> batches,
+            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            ServerCallContext context
+        )
         {
             calls++;
             return Task.FromException(new RpcException(new Status(code, text)));
@@ -180,7 +234,8 @@ public sealed class PeerLinkTests
         int calls = 0;
         ServerServiceDefinition link = ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, Reject).Build();
         group.Peers[2] = new RaftPeer(2, "node2", "host2:4242");
-        IRpcConnection member = group.AddHost(2, link, Health.BindService(new WireGroup.WellService()), Api.Ext.Peer.BindService(new WireGroup.AbleService()))
+        IRpcConnection member = group
+            .AddHost(2, link, Health.BindService(new WireGroup.WellService()), Api.Ext.Peer.BindService(new WireGroup.AbleService()))
             .Connect("host1:4242", "swarm-manager");
 
         Send(TimeSpan.FromHours(1));
@@ -190,13 +245,21 @@ public sealed class PeerLinkTests
         int before = calls;
         group.Until(() => Send(TimeSpan.FromMilliseconds(10)) > before);
         before = calls;
-        var sign = new RaftMessage { Type = MessageType.MsgHeartbeatResp, From = 2, To = 1, Term = 1 };
-        group.Get(async () => await member.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(sign))));
+        var sign = new RaftMessage
+        {
+            Type = MessageType.MsgHeartbeatResp,
+            From = 2,
+            To = 1,
+            Term = 1,
+        };
+        group.Get(async () =>
+            await member.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(sign)))
+        );
         Assert.Equal(before + 1, Send(TimeSpan.FromMilliseconds(200)));
 
         int Send(TimeSpan time)
         {
-            for (DateTimeOffset end = group.Loop.Now + time; group.Loop.Now < end;)
+            for (DateTimeOffset end = group.Loop.Now + time; group.Loop.Now < end; )
             {
                 group.Members[1].Transport.Send([Append(1)]);
                 group.Loop.RunFor(TimeSpan.FromMilliseconds(100) < time ? TimeSpan.FromMilliseconds(100) : time);
@@ -205,7 +268,11 @@ public sealed class PeerLinkTests
             return calls;
         }
 
-        Task Reject(IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchTaken> answers, ServerCallContext context)
+        Task Reject(
+            IAsyncStreamReader<RaftEnvelope> batches,
+            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            ServerCallContext context
+        )
         {
             calls++;
             return Task.FromException(new RpcException(new Status(StatusCode.PermissionDenied, "this is another cluster")));
@@ -250,17 +317,18 @@ public sealed class PeerLinkTests
         group.AddHost(2, [.. services, Health.BindService(new WireGroup.WellService())]);
     }
 
-    private static RaftMessage Append(ulong index) => new()
-    {
-        Type = MessageType.MsgApp,
-        From = 1,
-        To = 2,
-        Term = 5,
-        Index = index - 1,
-        LogTerm = 5,
-        Commit = index - 1,
-        Entries = new[] { new LogEntry(5, index, new byte[10]) },
-    };
+    private static RaftMessage Append(ulong index) =>
+        new()
+        {
+            Type = MessageType.MsgApp,
+            From = 1,
+            To = 2,
+            Term = 5,
+            Index = index - 1,
+            LogTerm = 5,
+            Commit = index - 1,
+            Entries = new[] { new LogEntry(5, index, new byte[10]) },
+        };
 
     /// <summary>Records each batch after a delay, so that other messages can overtake it.</summary>
     private sealed class Notes(WireGroup group)
@@ -278,8 +346,11 @@ public sealed class PeerLinkTests
 
         public int MostAtOnce { get; private set; }
 
-        public async Task LinkAsync(IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchTaken> answers, ServerCallContext context) =>
-            await TakeAsync(batches, context);
+        public async Task LinkAsync(
+            IAsyncStreamReader<RaftEnvelope> batches,
+            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            ServerCallContext context
+        ) => await TakeAsync(batches, context);
 
         public async Task<StreamRaftMessageResponse> StreamAsync(IAsyncStreamReader<RaftEnvelope> messages, ServerCallContext context)
         {

@@ -100,8 +100,10 @@ public sealed class RaftTransportTests
         WireGroup.Member leader = group.Elect();
 
         _ = leader.Node.ChangeMembersAsync(new ConfChange(ConfChangeType.AddNode, 2));
-        group.Until(() => theirs.Taken.Any(static m => m.Type == Api.Raftpb.MessageType.MsgApp)
-            && theirs.Taken.Count(static m => m.Type == Api.Raftpb.MessageType.MsgHeartbeat) > 3);
+        group.Until(() =>
+            theirs.Taken.Any(static m => m.Type == Api.Raftpb.MessageType.MsgApp)
+            && theirs.Taken.Count(static m => m.Type == Api.Raftpb.MessageType.MsgHeartbeat) > 3
+        );
 
         Assert.Equal(RaftPeerKind.SwarmKit, leader.Kinds[2]);
         Assert.All(theirs.Calls, static messages => Assert.Equal(1, messages));
@@ -114,8 +116,12 @@ public sealed class RaftTransportTests
     {
         var group = new WireGroup(13, 0);
         var old = new OldMember(group, 2);
-        WireGroup.Member member = group.Add(1, MemoryStorage.Of(RaftInitialState.Bootstrap(
-            new ConfChange(ConfChangeType.AddNode, 1), new ConfChange(ConfChangeType.AddNode, 2))));
+        WireGroup.Member member = group.Add(
+            1,
+            MemoryStorage.Of(
+                RaftInitialState.Bootstrap(new ConfChange(ConfChangeType.AddNode, 1), new ConfChange(ConfChangeType.AddNode, 2))
+            )
+        );
 
         group.Until(() => member.Node.Leader == 1);
 
@@ -150,9 +156,16 @@ public sealed class RaftTransportTests
         group.Peers[9] = new RaftPeer(9, "node9", "host9:4242");
         IRpcConnection connection = group.AddHost(9).Connect("host1:4242", "swarm-manager");
 
-        RpcException rejected = group.Get(async () => await Assert.ThrowsAsync<RpcException>(
-            async () => await connection.Invoker.AsyncUnaryCall(
-                RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(Heartbeat(from: 2))))));
+        RpcException rejected = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () =>
+                await connection.Invoker.AsyncUnaryCall(
+                    RaftMethods.Process,
+                    null,
+                    default,
+                    new RaftEnvelope(new RaftMessageWire(Heartbeat(from: 2)))
+                )
+            )
+        );
 
         Assert.Equal(StatusCode.PermissionDenied, rejected.StatusCode);
         Assert.Contains("member 2 is not node node9", rejected.Status.Detail, StringComparison.Ordinal);
@@ -184,7 +197,13 @@ public sealed class RaftTransportTests
         WireGroup.Member other = group.Members.Values.Single(m => m != leader);
         group.Until(() => other.Node.Leader == leader.Id);
 
-        var read = new RaftMessage { Type = MessageType.MsgReadIndex, From = 3, To = other.Id, Entries = new[] { new LogEntry(0, 0, new byte[8]) } };
+        var read = new RaftMessage
+        {
+            Type = MessageType.MsgReadIndex,
+            From = 3,
+            To = other.Id,
+            Entries = new[] { new LogEntry(0, 0, new byte[8]) },
+        };
         _ = asker.SendAsync(read);
 
         group.Until(() => asker.Taken.Contains(MessageType.MsgReadIndexResp));
@@ -211,10 +230,18 @@ public sealed class RaftTransportTests
         IRpcConnection connection = group.AddHost(9).Connect($"host{leader.Id}:4242", "swarm-manager");
         var vote = new RaftMessage
         {
-            Type = MessageType.MsgVote, From = 9, To = leader.Id, Term = term + 5, Index = 1000, LogTerm = 1000, Context = "CampaignTransfer"u8.ToArray(),
+            Type = MessageType.MsgVote,
+            From = 9,
+            To = leader.Id,
+            Term = term + 5,
+            Index = 1000,
+            LogTerm = 1000,
+            Context = "CampaignTransfer"u8.ToArray(),
         };
 
-        group.Get(async () => await connection.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(vote))));
+        group.Get(async () =>
+            await connection.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(vote)))
+        );
         group.Loop.RunFor(TimeSpan.FromSeconds(15));
         Assert.Equal(term, leader.Node.Term);
     }
@@ -226,25 +253,39 @@ public sealed class RaftTransportTests
         WireGroup.Member member = group.Elect();
         group.Peers[9] = new RaftPeer(9, "node9", "host9:4242");
         IRpcConnection connection = group.AddHost(9).Connect($"host{member.Id}:4242", "swarm-manager");
-        RaftMessage Chunk(ulong index) => new()
-        {
-            Type = MessageType.MsgSnap, From = 9, To = member.Id, Term = 99, Snapshot = new SnapshotMetadata(index, 98, new ConfState([1, 2, 3])),
-        };
+        RaftMessage Chunk(ulong index) =>
+            new()
+            {
+                Type = MessageType.MsgSnap,
+                From = 9,
+                To = member.Id,
+                Term = 99,
+                Snapshot = new SnapshotMetadata(index, 98, new ConfState([1, 2, 3])),
+            };
 
-        RpcException rejected = group.Get(async () => await Assert.ThrowsAsync<RpcException>(async () =>
-        {
-            using var call = connection.Invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, default);
-            await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(Chunk(500), "a"u8.ToArray())));
-            await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(Chunk(501), "b"u8.ToArray())));
-            await call.RequestStream.CompleteAsync();
-            await call.ResponseAsync;
-        }));
+        RpcException rejected = group.Get(async () =>
+            await Assert.ThrowsAsync<RpcException>(async () =>
+            {
+                using var call = connection.Invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, default);
+                await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(Chunk(500), "a"u8.ToArray())));
+                await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(Chunk(501), "b"u8.ToArray())));
+                await call.RequestStream.CompleteAsync();
+                await call.ResponseAsync;
+            })
+        );
 
         Assert.Equal(StatusCode.InvalidArgument, rejected.StatusCode);
         Assert.True(member.Node.Term < 99);
     }
 
-    private static RaftMessage Heartbeat(ulong from) => new() { Type = MessageType.MsgHeartbeat, From = from, To = 1, Term = 50 };
+    private static RaftMessage Heartbeat(ulong from) =>
+        new()
+        {
+            Type = MessageType.MsgHeartbeat,
+            From = from,
+            To = 1,
+            Term = 50,
+        };
 
     /// <summary>A member that votes for every candidate and ignores pre-votes.</summary>
     private sealed class OldMember
@@ -255,7 +296,10 @@ public sealed class RaftTransportTests
         {
             group.Peers[id] = new RaftPeer(id, $"node{id}", $"host{id}:4242");
             _connector = group.AddHost(
-                id, ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Stream, TakeAsync).Build(), Health.BindService(new WireGroup.WellService()));
+                id,
+                ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Stream, TakeAsync).Build(),
+                Health.BindService(new WireGroup.WellService())
+            );
         }
 
         public List<MessageType> Taken { get; } = [];
@@ -276,7 +320,15 @@ public sealed class RaftTransportTests
                     Taken.Add(message.Type);
                     if (message.Type == MessageType.MsgVote)
                     {
-                        await SendAsync(new RaftMessage { Type = MessageType.MsgVoteResp, From = message.To, To = message.From, Term = message.Term });
+                        await SendAsync(
+                            new RaftMessage
+                            {
+                                Type = MessageType.MsgVoteResp,
+                                From = message.To,
+                                To = message.From,
+                                Term = message.Term,
+                            }
+                        );
                     }
                 }
             }
@@ -296,7 +348,9 @@ public sealed class RaftTransportTests
         public int MostEntriesAtOnce { get; private set; }
 
         public override async Task<StreamRaftMessageResponse> StreamRaftMessage(
-            IAsyncStreamReader<StreamRaftMessageRequest> requestStream, ServerCallContext context)
+            IAsyncStreamReader<StreamRaftMessageRequest> requestStream,
+            ServerCallContext context
+        )
         {
             int messages = 0;
             bool entries = false;

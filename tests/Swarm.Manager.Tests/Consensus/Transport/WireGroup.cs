@@ -71,9 +71,18 @@ internal sealed class WireGroup
         return LeaderOrNone!;
     }
 
-    public void Until(Func<bool> so) => Assert.True(Loop.RunUntil(so, Long), $"The condition is still false after {Long}: " + string.Join(
-        "; ", Members.Values.Select(static m => $"{m.Id} term {m.Node.Term} leader {m.Node.Leader} "
-            + $"applied {m.Node.AppliedIndex} {string.Join(", ", m.Machine.Failures)}")));
+    public void Until(Func<bool> so) =>
+        Assert.True(
+            Loop.RunUntil(so, Long),
+            $"The condition is still false after {Long}: "
+                + string.Join(
+                    "; ",
+                    Members.Values.Select(static m =>
+                        $"{m.Id} term {m.Node.Term} leader {m.Node.Leader} "
+                        + $"applied {m.Node.AppliedIndex} {string.Join(", ", m.Machine.Failures)}"
+                    )
+                )
+        );
 
     public T Get<T>(Func<Task<T>> work) => Loop.Run(Loop.AddHost("test").Create("test"), work, Long);
 
@@ -103,15 +112,34 @@ internal sealed class WireGroup
             var credentials = Credentials = new NodeCredentialsSource(group.Issue(id));
             InMemoryHost on = group._rpc.AddHost($"host{id}", rpc);
             Transport = new RaftTransport(this, on.CreateConnector(RpcTrust.Mutual(credentials)), rpc, Disk, logger: Log);
-            var options = new RaftNodeOptions { Core = { Id = id, Seed = group.Loop.Seed, ForwardProposals = false } };
+            var options = new RaftNodeOptions
+            {
+                Core =
+                {
+                    Id = id,
+                    Seed = group.Loop.Seed,
+                    ForwardProposals = false,
+                },
+            };
             group._configure?.Invoke(options);
             Node = new RaftNode(
-                options, storage.Recover(), storage, Machine, Transport, Machine,
-                new RaftWorkQueues(WorkQueue("decide"), WorkQueue("write"), WorkQueue("apply"), WorkQueue("snapshot")), Host.Time);
+                options,
+                storage.Recover(),
+                storage,
+                Machine,
+                Transport,
+                Machine,
+                new RaftWorkQueues(WorkQueue("decide"), WorkQueue("write"), WorkQueue("apply"), WorkQueue("snapshot")),
+                Host.Time
+            );
             Transport.Attach(Node);
             var receiver = new RaftReceiver(this, Transport, () => Node);
             on.Listen(
-                $"host{id}:4242", [.. receiver.Bind(), Health.BindService(new WellService()), Api.Ext.Peer.BindService(new AbleService())], credentials, rpc);
+                $"host{id}:4242",
+                [.. receiver.Bind(), Health.BindService(new WellService()), Api.Ext.Peer.BindService(new AbleService())],
+                credentials,
+                rpc
+            );
             Node.Start();
         }
 
@@ -160,8 +188,12 @@ internal sealed class WireGroup
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
 
         public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            Lines.Add(formatter(state, exception));
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Lines.Add(formatter(state, exception));
     }
 
     internal sealed class WellService : Health.HealthBase

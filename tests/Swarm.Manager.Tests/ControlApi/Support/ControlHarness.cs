@@ -63,19 +63,21 @@ internal sealed class ControlHarness : IDisposable
     public Task<Cluster> PutClusterAsync()
     {
         CertificateKeyPair root = Issuer.CreateRoot(Time.GetUtcNow());
-        return PutAsync(new Cluster
-        {
-            Id = "cluster",
-            Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
-            RootCa = new RootCA
+        return PutAsync(
+            new Cluster
             {
-                CaCert = root.CertificatePem,
-                CaKey = root.KeyPem,
-                JoinTokens = new JoinTokens { Worker = "old-worker", Manager = "old-manager" },
-            },
-            NetworkBootstrapKeys = { new EncryptionKey { Key = ByteString.CopyFromUtf8("network-key") } },
-            UnlockKeys = { new EncryptionKey { Key = ByteString.CopyFromUtf8("unlock-key") } },
-        });
+                Id = "cluster",
+                Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
+                RootCa = new RootCA
+                {
+                    CaCert = root.CertificatePem,
+                    CaKey = root.KeyPem,
+                    JoinTokens = new JoinTokens { Worker = "old-worker", Manager = "old-manager" },
+                },
+                NetworkBootstrapKeys = { new EncryptionKey { Key = ByteString.CopyFromUtf8("network-key") } },
+                UnlockKeys = { new EncryptionKey { Key = ByteString.CopyFromUtf8("unlock-key") } },
+            }
+        );
     }
 
     public async Task<Service> CreateServiceAsync(ServiceSpec spec) =>
@@ -86,14 +88,21 @@ internal sealed class ControlHarness : IDisposable
         ServiceSpec spec = service.Spec.Clone();
         change(spec);
         return Control.UpdateService(
-            new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec }, Context);
+            new UpdateServiceRequest
+            {
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version,
+                Spec = spec,
+            },
+            Context
+        );
     }
 
-    public async Task<Secret> CreateSecretAsync(string name, string data = "data") => (await Control.CreateSecret(
-        new CreateSecretRequest { Spec = Specs.Secret(name, data) }, Context)).Secret;
+    public async Task<Secret> CreateSecretAsync(string name, string data = "data") =>
+        (await Control.CreateSecret(new CreateSecretRequest { Spec = Specs.Secret(name, data) }, Context)).Secret;
 
-    public async Task<Config> CreateConfigAsync(string name, string data = "data") => (await Control.CreateConfig(
-        new CreateConfigRequest { Spec = Specs.Config(name, data) }, Context)).Config;
+    public async Task<Config> CreateConfigAsync(string name, string data = "data") =>
+        (await Control.CreateConfig(new CreateConfigRequest { Spec = Specs.Config(name, data) }, Context)).Config;
 
     public void Dispose() => _proposer.Dispose();
 }

@@ -17,12 +17,17 @@ internal sealed class FakeAuthority(CertificateIssuer issuer) : IExternalAuthori
     /// <summary>Gets or sets the certificate of the authority that <see cref="Root"/> signs.</summary>
     public ByteString NewRoot { get; set; } = ByteString.Empty;
 
-    public Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken) => IsReachable
-        ? Task.CompletedTask
-        : Task.FromException(new SwarmException(SwarmErrorCode.Unavailable, $"{address} does not respond"));
+    public Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken) =>
+        IsReachable
+            ? Task.CompletedTask
+            : Task.FromException(new SwarmException(SwarmErrorCode.Unavailable, $"{address} does not respond"));
 
     public async Task<ByteString> SignAsync(
-        Uri address, ByteString rootPem, ExternalCertificateRequest request, CancellationToken cancellationToken)
+        Uri address,
+        ByteString rootPem,
+        ExternalCertificateRequest request,
+        CancellationToken cancellationToken
+    )
     {
         await CheckAsync(address, rootPem, cancellationToken);
         return issuer.CrossSign(Root!, NewRoot);

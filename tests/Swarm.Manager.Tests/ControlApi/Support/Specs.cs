@@ -11,27 +11,39 @@ namespace Swarm.Manager.Tests.ControlApi;
 /// <summary>Creates valid specs, and changes them for tests.</summary>
 internal static class Specs
 {
-    public static ServiceSpec Service(string name = "web") => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } },
-        Replicated = new ReplicatedService { Replicas = 2 },
-    };
+    public static ServiceSpec Service(string name = "web") =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Task = new TaskSpec { Container = new ContainerSpec { Image = "nginx" } },
+            Replicated = new ReplicatedService { Replicas = 2 },
+        };
 
     public static ServiceSpec Process(Action<ProcessSpec>? bend = null)
     {
         var process = new ProcessSpec { Command = "/bin/sleep", Args = { "100" } };
         bend?.Invoke(process);
         ServiceSpec spec = Service();
-        spec.Task = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "process", Payload = Any.Pack(process) } };
+        spec.Task = new TaskSpec
+        {
+            Generic = new GenericRuntimeSpec { Kind = "process", Payload = Any.Pack(process) },
+        };
         return spec;
     }
 
     public static SecretSpec Secret(string name, string data = "data") =>
-        new() { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(data) };
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Data = ByteString.CopyFromUtf8(data),
+        };
 
     public static ConfigSpec Config(string name, string data = "data") =>
-        new() { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(data) };
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Data = ByteString.CopyFromUtf8(data),
+        };
 
     /// <summary>Validates a changed service spec.</summary>
     public static void Check(Action<ServiceSpec> bend)

@@ -31,8 +31,11 @@ public sealed class AllocationCostTests
 
         // One task ends, and another one gets its address.
         string ended = world.State.TasksByService("waiting").First(static t => t.Status.State == TaskState.Assigned).Id;
-        Costs costs = world.Measure(() => world.Run(tx => tx.Update(tx.Get<ClusterTask>(ended)!
-            .WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now }))));
+        Costs costs = world.Measure(() =>
+            world.Run(tx =>
+                tx.Update(tx.Get<ClusterTask>(ended)!.WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now }))
+            )
+        );
 
         Assert.InRange(costs.Reads, 1, 1_000);
     }
@@ -54,10 +57,17 @@ public sealed class AllocationCostTests
         world.Run(tx => tx.Create(network));
     }
 
-    private static Costs Create(CostWorld world, string id, int tasks) => world.Measure(() => world.Run(tx => tx.Create(new Service
-    {
-        Id = id,
-        SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-        Spec = TestSpecs.Replicated(id, (ulong)tasks, static s => s.Join("net-large")),
-    })));
+    private static Costs Create(CostWorld world, string id, int tasks) =>
+        world.Measure(() =>
+            world.Run(tx =>
+                tx.Create(
+                    new Service
+                    {
+                        Id = id,
+                        SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                        Spec = TestSpecs.Replicated(id, (ulong)tasks, static s => s.Join("net-large")),
+                    }
+                )
+            )
+        );
 }

@@ -31,10 +31,16 @@ public sealed class AllocationHistoryTests
     {
         for (ulong seed = 1; seed <= 20; seed++)
         {
-            await using var world = new World(writer: new StoreWriterOptions
-            {
-                MaxWritesPerController = 2, MaxEntryBytes = 8192, MaxEntriesInFlight = 2, DetectMutation = true, VerifyEntries = true,
-            })
+            await using var world = new World(
+                writer: new StoreWriterOptions
+                {
+                    MaxWritesPerController = 2,
+                    MaxEntryBytes = 8192,
+                    MaxEntriesInFlight = 2,
+                    DetectMutation = true,
+                    VerifyEntries = true,
+                }
+            )
             {
                 ReportsPerCommand = 2, // Each task contains its networks. A command must fit into one entry.
             };
@@ -107,9 +113,8 @@ public sealed class AllocationHistoryTests
                 });
                 break;
             case 2 or 3 when world.View.Count<Service>() < 5:
-                ServiceSpec spec = random.Next(4) == 0
-                    ? TestSpecs.Global($"s{step}")
-                    : TestSpecs.Replicated($"s{step}", (ulong)random.Next(8));
+                ServiceSpec spec =
+                    random.Next(4) == 0 ? TestSpecs.Global($"s{step}") : TestSpecs.Replicated($"s{step}", (ulong)random.Next(8));
                 Connect(spec, random, world);
                 world.CreateService(spec);
                 break;
@@ -157,13 +162,14 @@ public sealed class AllocationHistoryTests
         }
     }
 
-    private static void RemoveService(World world, string id) => world.Do(tx =>
-    {
-        if (tx.Get<Service>(id) is not null)
+    private static void RemoveService(World world, string id) =>
+        world.Do(tx =>
         {
-            tx.Remove<Service>(id);
-        }
-    });
+            if (tx.Get<Service>(id) is not null)
+            {
+                tx.Remove<Service>(id);
+            }
+        });
 
     private static IEnumerable<Network> Overlays(World world) =>
         world.View.All<Network>().Where(static n => !n.IsNodeLocal() && !n.IsIngress());
@@ -180,8 +186,9 @@ public sealed class AllocationHistoryTests
         int nodes = world.View.Count<Node>();
         foreach (Network network in Overlays(world).ToList())
         {
-            Assert.All(
-                NetworkUsage.Get(world.View, network.Id), u => Assert.True(u.Used == 0, $"{where}: {u.Used} of {network.Id} have owners"));
+            Assert.All(NetworkUsage.Get(world.View, network.Id), u =>
+                Assert.True(u.Used == 0, $"{where}: {u.Used} of {network.Id} have owners")
+            );
             string id = world.CreateService(TestSpecs.Replicated("all-" + network.Id, Addresses, s => s.Join(network.Id)));
             world.Advance(20);
 

@@ -42,29 +42,31 @@ internal static class DockerSwarm
     public static StoreView Create()
     {
         Service web = Web();
-        return StoreView.FromObjects(Index,
-        [
-            new Cluster
-            {
-                Id = "cluster-id",
-                Meta = Meta,
-                Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
-                SubnetSize = 24,
-            },
-            Ingress,
-            Back,
-            Host,
-            Local("bridge"),
-            web,
-            AgentService(),
-            CreateNode("node-1", "10.0.0.2/24", "10.0.1.4/24"),
-            CreateNode("node-2", "10.0.0.4/24", "10.0.1.6/24"),
-            CreateTask("web-task-1", web, 1, "node-1", "10.0.0.5/24", "10.0.1.3/24"),
-            CreateTask("web-task-2", web, 2, "node-2", "10.0.0.6/24", "10.0.1.5/24"),
-            AgentTask("agent-task-1", "node-1"),
-            AgentTask("agent-task-2", "node-2"),
-            Attachment(),
-        ]);
+        return StoreView.FromObjects(
+            Index,
+            [
+                new Cluster
+                {
+                    Id = "cluster-id",
+                    Meta = Meta,
+                    Spec = new ClusterSpec { Annotations = new Annotations { Name = "default" } },
+                    SubnetSize = 24,
+                },
+                Ingress,
+                Back,
+                Host,
+                Local("bridge"),
+                web,
+                AgentService(),
+                CreateNode("node-1", "10.0.0.2/24", "10.0.1.4/24"),
+                CreateNode("node-2", "10.0.0.4/24", "10.0.1.6/24"),
+                CreateTask("web-task-1", web, 1, "node-1", "10.0.0.5/24", "10.0.1.3/24"),
+                CreateTask("web-task-2", web, 2, "node-2", "10.0.0.6/24", "10.0.1.5/24"),
+                AgentTask("agent-task-1", "node-1"),
+                AgentTask("agent-task-2", "node-2"),
+                Attachment(),
+            ]
+        );
     }
 
     private static Network Overlay(string id, string name, string subnet, string gateway, string vxlanId, Action<NetworkSpec> change)
@@ -80,30 +82,44 @@ internal static class DockerSwarm
             Ipam = new IPAMOptions
             {
                 Driver = new Driver { Name = "default" },
-                Configs = { new IPAMConfig { Family = IPAMConfig.Types.AddressFamily.Ipv4, Subnet = subnet, Gateway = gateway } },
+                Configs =
+                {
+                    new IPAMConfig
+                    {
+                        Family = IPAMConfig.Types.AddressFamily.Ipv4,
+                        Subnet = subnet,
+                        Gateway = gateway,
+                    },
+                },
             },
         };
     }
 
-    private static Network Local(string name) => new()
-    {
-        Id = name + "-id",
-        Meta = Meta,
-        Spec = new NetworkSpec
+    private static Network Local(string name) =>
+        new()
         {
-            Annotations = new Annotations { Name = name, Labels = { ["com.docker.swarm.predefined"] = "true" } },
-            DriverConfig = new Driver { Name = name },
-        },
-        DriverState = new Driver { Name = name },
-        Ipam = new IPAMOptions { Driver = new Driver() },
-    };
+            Id = name + "-id",
+            Meta = Meta,
+            Spec = new NetworkSpec
+            {
+                Annotations = new Annotations { Name = name, Labels = { ["com.docker.swarm.predefined"] = "true" } },
+                DriverConfig = new Driver { Name = name },
+            },
+            DriverState = new Driver { Name = name },
+            Ipam = new IPAMOptions { Driver = new Driver() },
+        };
 
     // Docker stores ports with automatic numbers last.
     private static Service Web()
     {
         var automatic = new PortConfig { TargetPort = 81 };
         var requested = new PortConfig { TargetPort = 80, PublishedPort = 8080 };
-        var host = new PortConfig { TargetPort = 82, PublishedPort = 9090, PublishMode = PublishMode.Host };
+        var host = new PortConfig
+        {
+            TargetPort = 82,
+            PublishedPort = 9090,
+            PublishMode = PublishMode.Host,
+        };
         var endpoint = new EndpointSpec { Ports = { automatic, requested, host } };
         return new Service
         {
@@ -116,7 +132,10 @@ internal static class DockerSwarm
                 Task = new TaskSpec
                 {
                     Container = new ContainerSpec { Image = "nginx" },
-                    Networks = { new NetworkAttachmentConfig { Target = "back-id", Aliases = { "www" } } },
+                    Networks =
+                    {
+                        new NetworkAttachmentConfig { Target = "back-id", Aliases = { "www" } },
+                    },
                 },
                 Replicated = new ReplicatedService { Replicas = 2 },
                 Endpoint = endpoint,
@@ -135,78 +154,102 @@ internal static class DockerSwarm
     }
 
     // A service in the network of its nodes.
-    private static Service AgentService() => new()
-    {
-        Id = "agent-id",
-        Meta = Meta,
-        SpecVersion = new ObjectVersion { Index = 310 },
-        Spec = new ServiceSpec
+    private static Service AgentService() =>
+        new()
         {
-            Annotations = new Annotations { Name = "agent" },
-            Task = new TaskSpec
+            Id = "agent-id",
+            Meta = Meta,
+            SpecVersion = new ObjectVersion { Index = 310 },
+            Spec = new ServiceSpec
             {
-                Container = new ContainerSpec { Image = "agent" }, Networks = { new NetworkAttachmentConfig { Target = "host-id" } },
+                Annotations = new Annotations { Name = "agent" },
+                Task = new TaskSpec
+                {
+                    Container = new ContainerSpec { Image = "agent" },
+                    Networks = { new NetworkAttachmentConfig { Target = "host-id" } },
+                },
+                Global = new GlobalService(),
+                Endpoint = new EndpointSpec(),
             },
-            Global = new GlobalService(),
-            Endpoint = new EndpointSpec(),
-        },
-        Endpoint = new Endpoint { Spec = new EndpointSpec(), VirtualIps = { new VirtualIP { NetworkId = "host-id" } } },
-    };
+            Endpoint = new Endpoint { Spec = new EndpointSpec(), VirtualIps = { new VirtualIP { NetworkId = "host-id" } } },
+        };
 
-    private static Node CreateNode(string id, string ingress, string back) => new()
-    {
-        Id = id,
-        Meta = Meta,
-        Spec = new NodeSpec { Membership = NodeSpec.Types.Membership.Accepted },
-        Description = new NodeDescription { Hostname = id, Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 8L << 30 } },
-        Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "192.168.0.1" },
-        Attachments =
+    private static Node CreateNode(string id, string ingress, string back) =>
+        new()
         {
-            new NetworkAttachment { Network = Ingress, Addresses = { ingress } },
-            new NetworkAttachment { Network = Back, Addresses = { back } },
-        },
-    };
+            Id = id,
+            Meta = Meta,
+            Spec = new NodeSpec { Membership = NodeSpec.Types.Membership.Accepted },
+            Description = new NodeDescription
+            {
+                Hostname = id,
+                Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 8L << 30 },
+            },
+            Status = new NodeStatus { State = NodeStatus.Types.State.Ready, Addr = "192.168.0.1" },
+            Attachments =
+            {
+                new NetworkAttachment { Network = Ingress, Addresses = { ingress } },
+                new NetworkAttachment { Network = Back, Addresses = { back } },
+            },
+        };
 
-    private static ClusterTask CreateTask(string id, Service service, ulong slot, string node, string ingress, string back) => Running(
-        id,
-        service,
-        node,
-        slot,
-        new NetworkAttachment { Network = Ingress, Addresses = { ingress } },
-        new NetworkAttachment { Network = Back, Addresses = { back }, Aliases = { "www" } });
+    private static ClusterTask CreateTask(string id, Service service, ulong slot, string node, string ingress, string back) =>
+        Running(
+            id,
+            service,
+            node,
+            slot,
+            new NetworkAttachment { Network = Ingress, Addresses = { ingress } },
+            new NetworkAttachment
+            {
+                Network = Back,
+                Addresses = { back },
+                Aliases = { "www" },
+            }
+        );
 
     private static ClusterTask AgentTask(string id, string node) =>
         Running(id, AgentService(), node, 0, new NetworkAttachment { Network = Host });
 
-    private static ClusterTask Running(string id, Service service, string node, ulong slot, params NetworkAttachment[] networks) => new()
-    {
-        Id = id,
-        Meta = Meta,
-        ServiceId = service.Id,
-        ServiceAnnotations = service.Spec.Annotations,
-        Spec = service.Spec.Task,
-        SpecVersion = service.SpecVersion,
-        Slot = slot,
-        NodeId = node,
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = TaskState.Running, Message = "started", Timestamp = Meta.UpdatedAt },
-        Endpoint = service.Endpoint,
-        Networks = { networks },
-    };
+    private static ClusterTask Running(string id, Service service, string node, ulong slot, params NetworkAttachment[] networks) =>
+        new()
+        {
+            Id = id,
+            Meta = Meta,
+            ServiceId = service.Id,
+            ServiceAnnotations = service.Spec.Annotations,
+            Spec = service.Spec.Task,
+            SpecVersion = service.SpecVersion,
+            Slot = slot,
+            NodeId = node,
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus
+            {
+                State = TaskState.Running,
+                Message = "started",
+                Timestamp = Meta.UpdatedAt,
+            },
+            Endpoint = service.Endpoint,
+            Networks = { networks },
+        };
 
     // A container that a user attached with docker run --network back.
-    private static ClusterTask Attachment() => new()
-    {
-        Id = "attachment-id",
-        Meta = Meta,
-        NodeId = "node-2",
-        Spec = new TaskSpec
+    private static ClusterTask Attachment() =>
+        new()
         {
-            Attachment = new NetworkAttachmentSpec { ContainerId = "0123" },
-            Networks = { new NetworkAttachmentConfig { Target = "back-id" } },
-        },
-        DesiredState = TaskState.Running,
-        Status = new ClusterTaskStatus { State = TaskState.Running, Timestamp = Meta.UpdatedAt },
-        Networks = { new NetworkAttachment { Network = Back, Addresses = { "10.0.1.7/24" } } },
-    };
+            Id = "attachment-id",
+            Meta = Meta,
+            NodeId = "node-2",
+            Spec = new TaskSpec
+            {
+                Attachment = new NetworkAttachmentSpec { ContainerId = "0123" },
+                Networks = { new NetworkAttachmentConfig { Target = "back-id" } },
+            },
+            DesiredState = TaskState.Running,
+            Status = new ClusterTaskStatus { State = TaskState.Running, Timestamp = Meta.UpdatedAt },
+            Networks =
+            {
+                new NetworkAttachment { Network = Back, Addresses = { "10.0.1.7/24" } },
+            },
+        };
 }

@@ -20,11 +20,11 @@ public sealed class InterruptedAllocationTests
         world.AddNodes(3);
         string back = world.CreateNetwork("back", static s => s.Ipv6Enabled = true);
         string web = world.CreateService(TestSpecs.Replicated("web", 4, s =>
-        {
-            s.Join(back);
-            s.Publish(80);
-            s.Publish(443, 8443);
-        }));
+            {
+                s.Join(back);
+                s.Publish(80);
+                s.Publish(443, 8443);
+            }));
         world.CreateService(TestSpecs.Global("agent", s => s.Join(back)));
         world.Advance(5);
         world.UpdateService(web, static s => s.WithTask(s.Task.WithNetworks([])));
@@ -33,7 +33,9 @@ public sealed class InterruptedAllocationTests
         int steps = 0;
         while (entries.TryRead(out FeedItem? entry))
         {
-            steps += entry.Changes.Any(static c => c.Subject is Network or Service or ClusterTask or Node { Attachments.Count: > 0 }) ? 1 : 0;
+            steps += entry.Changes.Any(static c => c.Subject is Network or Service or ClusterTask or Node { Attachments.Count: > 0 })
+                ? 1
+                : 0;
             await using var next = new Leader(entry.View, world.Time.GetUtcNow());
             AssertFinished(entry.View, next.State);
         }
@@ -46,16 +48,17 @@ public sealed class InterruptedAllocationTests
         string where = $"entry {before.Index}";
         AllocationRules.Check(after, where);
         Assert.All(after.All<Network>(), static n => Assert.NotNull(n.Ipam));
-        Assert.All(
-            after.All<Service>().Where(static s => s.Spec.Task.Networks.Count > 0), static s => Assert.NotEmpty(s.Endpoint.VirtualIps));
-        Assert.All(
-            after.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running && t.HoldsResources()),
-            t => Assert.True(t.ObservedState() >= TaskState.Assigned || after.Count<Node>() == 0, $"{where}: {t}"));
+        Assert.All(after.All<Service>().Where(static s => s.Spec.Task.Networks.Count > 0), static s =>
+            Assert.NotEmpty(s.Endpoint.VirtualIps)
+        );
+        Assert.All(after.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running && t.HoldsResources()), t =>
+            Assert.True(t.ObservedState() >= TaskState.Assigned || after.Count<Node>() == 0, $"{where}: {t}")
+        );
 
         // What was allocated stays.
-        Assert.All(
-            before.All<ClusterTask>().Where(static t => t.Networks.Count > 0),
-            t => Assert.Equal(t.Networks.AsEnumerable(), after.Get<ClusterTask>(t.Id)?.Networks ?? t.Networks));
+        Assert.All(before.All<ClusterTask>().Where(static t => t.Networks.Count > 0), t =>
+            Assert.Equal(t.Networks.AsEnumerable(), after.Get<ClusterTask>(t.Id)?.Networks ?? t.Networks)
+        );
         Assert.All(before.All<Network>().Where(static n => n.Ipam is not null), n => Assert.Equal(n.Ipam, after.Get<Network>(n.Id)!.Ipam));
     }
 }

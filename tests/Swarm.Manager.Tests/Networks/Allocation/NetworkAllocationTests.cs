@@ -47,14 +47,16 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     public void NewNetworks_WithoutSettings_GetRangesAndNumbersInOrder()
     {
         string one = _world.CreateNetwork("one");
-        string two = _world.CreateNetwork(
-            "two", static s => s.DriverConfig = new Driver { Name = "overlay", Options = { ["encrypted"] = "" } });
+        string two = _world.CreateNetwork("two", static s =>
+            s.DriverConfig = new Driver { Name = "overlay", Options = { ["encrypted"] = "" } }
+        );
 
         AssertAllocated(_world.GetNetwork(one), "10.0.1.0/24", "10.0.1.1", "4097");
         Assert.Equal("10.0.2.0/24", _world.GetNetwork(two).Ipam.Configs[0].Subnet);
         Assert.Equal(
             new Driver { Name = "overlay", Options = { ["encrypted"] = "", [NetworkObjects.VxlanIdsOption] = "4098" } },
-            _world.GetNetwork(two).DriverState);
+            _world.GetNetwork(two).DriverState
+        );
 
         // The range and the number of a removed network are used again only after all others.
         _world.Do(tx => tx.Remove<Network>(two));
@@ -71,7 +73,12 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
             {
                 Configs =
                 {
-                    new IPAMConfig { Subnet = "192.168.7.9/24", Range = "192.168.7.128/25", Reserved = { ["router"] = "192.168.7.128" } },
+                    new IPAMConfig
+                    {
+                        Subnet = "192.168.7.9/24",
+                        Range = "192.168.7.128/25",
+                        Reserved = { ["router"] = "192.168.7.128" },
+                    },
                     new IPAMConfig { Subnet = "192.168.8.0/24", Gateway = "192.168.8.254" },
                 },
             };
@@ -91,8 +98,9 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     public void NewNetwork_WithIPv6_GetsAPrivateRange()
     {
         string both = _world.CreateNetwork("both", static s => s.Ipv6Enabled = true);
-        string only = _world.CreateNetwork(
-            "only", static s => s.Ipam = new IPAMOptions { Configs = { new IPAMConfig { Family = AddressFamily.Ipv6 } } });
+        string only = _world.CreateNetwork("only", static s =>
+            s.Ipam = new IPAMOptions { Configs = { new IPAMConfig { Family = AddressFamily.Ipv6 } } }
+        );
 
         IPAMConfig[] configs = [.. _world.GetNetwork(both).Ipam.Configs];
         Assert.Equal([AddressFamily.Ipv4, AddressFamily.Ipv6], configs.Select(static c => c.Family));
@@ -172,8 +180,9 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     public void NewNetwork_NumberOfAnotherNetwork_WaitsUntilItIsFree()
     {
         string first = _world.CreateNetwork("first");
-        string second = _world.CreateNetwork(
-            "second", static s => s.DriverConfig = new Driver { Options = { [NetworkObjects.VxlanIdsOption] = "4097" } });
+        string second = _world.CreateNetwork("second", static s =>
+            s.DriverConfig = new Driver { Options = { [NetworkObjects.VxlanIdsOption] = "4097" } }
+        );
         Assert.Null(_world.GetNetwork(second).DriverState);
 
         _world.Do(tx => tx.Remove<Network>(first));
@@ -200,7 +209,11 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
         string first = _world.CreateNetwork("first");
         IPAMConfig range = new() { Subnet = "192.168.5.0/24", Gateway = "192.168.5.1" };
         Network own = Networks.New("own", s => s.Ipam = new IPAMOptions { Configs = { range } });
-        own.Ipam = new IPAMOptions { Driver = new Driver { Name = "default" }, Configs = { range } };
+        own.Ipam = new IPAMOptions
+        {
+            Driver = new Driver { Name = "default" },
+            Configs = { range },
+        };
         own.DriverState = _world.GetNetwork(first).DriverState;
 
         _world.Do(tx => tx.Restore(own));
@@ -215,9 +228,18 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
             new IPAMOptions
             {
                 Driver = new Driver { Name = "default" },
-                Configs = { new IPAMConfig { Family = AddressFamily.Ipv4, Subnet = subnet, Gateway = gateway } },
+                Configs =
+                {
+                    new IPAMConfig
+                    {
+                        Family = AddressFamily.Ipv4,
+                        Subnet = subnet,
+                        Gateway = gateway,
+                    },
+                },
             },
-            network.Ipam);
+            network.Ipam
+        );
         Assert.Equal(new Driver { Name = "overlay", Options = { [NetworkObjects.VxlanIdsOption] = number } }, network.DriverState);
     }
 }

@@ -10,37 +10,42 @@ public sealed class RangeTreeTests
     private const int Size = 1 << Bits;
 
     // Each operation adds or removes a part, which is a number and a length.
-    private static readonly Gen<(bool Adds, int Number, int Length)[]> Histories =
-        Gen.Select(Gen.Bool, Gen.Int[0, Size - 1], Gen.Int[0, Bits]).Array[0, 60];
+    private static readonly Gen<(bool Adds, int Number, int Length)[]> Histories = Gen.Select(
+        Gen.Bool,
+        Gen.Int[0, Size - 1],
+        Gen.Int[0, Bits]
+    ).Array[0, 60];
 
     [Fact]
-    public void Tree_AnyHistory_EqualsAListOfNumbers() => Histories.Sample(
-        history =>
-        {
-            var tree = new RangeTree(Bits);
-            int[] uses = new int[Size];
-            var added = new List<(int First, int Length)>();
-            foreach ((bool adds, int number, int length) in history)
+    public void Tree_AnyHistory_EqualsAListOfNumbers() =>
+        Histories.Sample(
+            history =>
             {
-                (int First, int Length) part = (number & -(Size >> length), length);
-                if (!adds && added.Count > 0)
+                var tree = new RangeTree(Bits);
+                int[] uses = new int[Size];
+                var added = new List<(int First, int Length)>();
+                foreach ((bool adds, int number, int length) in history)
                 {
-                    part = added[number % added.Count];
-                    added.Remove(part);
-                    tree.Remove((uint)part.First, part.Length);
-                    Count(uses, part, -1);
-                }
-                else if (length > 1)
-                {
-                    added.Add(part);
-                    tree.Add((uint)part.First, part.Length);
-                    Count(uses, part, 1);
-                }
+                    (int First, int Length) part = (number & -(Size >> length), length);
+                    if (!adds && added.Count > 0)
+                    {
+                        part = added[number % added.Count];
+                        added.Remove(part);
+                        tree.Remove((uint)part.First, part.Length);
+                        Count(uses, part, -1);
+                    }
+                    else if (length > 1)
+                    {
+                        added.Add(part);
+                        tree.Add((uint)part.First, part.Length);
+                        Count(uses, part, 1);
+                    }
 
-                AssertEqual(uses, tree, number);
-            }
-        },
-        iter: 300);
+                    AssertEqual(uses, tree, number);
+                }
+            },
+            iter: 300
+        );
 
     [Theory]
     [InlineData(0)]

@@ -31,23 +31,27 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     public void PublishedPorts_WithoutNumbers_GetThemInOrderAndKeepThemOverUpdates()
     {
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
-        {
-            s.Publish(80);
-            s.Publish(81);
-            s.Publish(82, 30_001);
-            s.Publish(83, 9090, PublishMode.Host);
-        }));
+            {
+                s.Publish(80);
+                s.Publish(81);
+                s.Publish(82, 30_001);
+                s.Publish(83, 9090, PublishMode.Host);
+            }));
         Assert.Equal([30_000u, 30_002, 30_001, 9090], Ports(web));
         Assert.Equal(_world.Service(web).Spec.Endpoint, _world.Service(web).Endpoint.Spec);
 
         // Add a port before the others, and remove one.
-        _world.UpdateService(web, static s => s.WithEndpoint(s.Endpoint.WithPorts(
-            [new PortConfig { TargetPort = 79 }, s.Endpoint.Ports[1], s.Endpoint.Ports[0], s.Endpoint.Ports[3]])));
+        _world.UpdateService(web, static s =>
+            s.WithEndpoint(
+                s.Endpoint.WithPorts([new PortConfig { TargetPort = 79 }, s.Endpoint.Ports[1], s.Endpoint.Ports[0], s.Endpoint.Ports[3]])
+            )
+        );
         Assert.Equal([30_003u, 30_002, 30_000, 9090], Ports(web));
 
         // Request the port that another port of the service has.
-        _world.UpdateService(web, static s => s.WithEndpoint(s.Endpoint.WithPorts(
-            [.. s.Endpoint.Ports, new PortConfig { TargetPort = 90, PublishedPort = 30_002 }])));
+        _world.UpdateService(web, static s =>
+            s.WithEndpoint(s.Endpoint.WithPorts([.. s.Endpoint.Ports, new PortConfig { TargetPort = 90, PublishedPort = 30_002 }]))
+        );
         Assert.Equal([30_003u, 30_004, 30_000, 9090, 30_002], Ports(web));
 
         _world.StartNewTerm();
@@ -61,10 +65,10 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         _world.Do(static tx => tx.Update(tx.Get<Cluster>(World.Cluster)!.WithVXLANUDPPort(30_000)));
 
         string dns = _world.CreateService(TestSpecs.Replicated("dns", 1, static s =>
-        {
-            s.Publish(53);
-            s.Endpoint.Ports[0].Protocol = PortConfig.Types.Protocol.Udp;
-        }));
+            {
+                s.Publish(53);
+                s.Endpoint.Ports[0].Protocol = PortConfig.Types.Protocol.Udp;
+            }));
 
         Assert.Equal([30_001u], Ports(dns));
     }
@@ -88,21 +92,27 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     public void PublishedPorts_AllInUse_WaitForOne()
     {
         string many = _world.CreateService(TestSpecs.Replicated("many", 0, static s =>
-        {
-            for (uint i = 1; i <= 2768; i++)
             {
-                s.Publish(i);
-            }
-        }));
+                for (uint i = 1; i <= 2768; i++)
+                {
+                    s.Publish(i);
+                }
+            }));
         Assert.Equal(Enumerable.Range(30_000, 2768), Ports(many).Select(static p => (int)p).Order());
         Assert.Equal(1, _world.Writer.Counters.Errors); // The warning at 80 %.
         string late = _world.CreateService(TestSpecs.Replicated("late", 1, static s => s.Publish(80)));
         Assert.Contains(
-            "all tcp ports from 30000 to 32767 are in use", Assert.Single(_world.Tasks(late)).Status.Message, StringComparison.Ordinal);
+            "all tcp ports from 30000 to 32767 are in use",
+            Assert.Single(_world.Tasks(late)).Status.Message,
+            StringComparison.Ordinal
+        );
         string udp = _world.CreateService(TestSpecs.Replicated("udp", 1, static s => s.Endpoint = new EndpointSpec
-        {
-            Ports = { new PortConfig { TargetPort = 53, Protocol = PortConfig.Types.Protocol.Udp } },
-        }));
+                {
+                    Ports =
+                    {
+                        new PortConfig { TargetPort = 53, Protocol = PortConfig.Types.Protocol.Udp },
+                    },
+                }));
         Assert.Equal([30_000u], Ports(udp));
 
         _world.UpdateService(many, static s => s.WithEndpoint(s.Endpoint.WithPorts(s.Endpoint.Ports.Where(static p => p.TargetPort != 7))));
@@ -113,17 +123,19 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void VirtualAddresses_OneForEachNetwork_FollowTheSpec()
     {
-        string back = _world.CreateNetwork("back"), front = _world.CreateNetwork("front");
+        string back = _world.CreateNetwork("back"),
+            front = _world.CreateNetwork("front");
         string host = _world.View.GetByName<Network>("host")!.Id;
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
-        {
-            s.Publish(80);
-            s.Join(back, host);
-        }));
+            {
+                s.Publish(80);
+                s.Join(back, host);
+            }));
         Assert.Equal([$"{Ingress} 10.0.0.2/24", $"{back} 10.0.1.2/24", $"{host} "], VirtualIps(web));
 
-        _world.UpdateService(web, s => s.WithTask(s.Task.WithNetworks(
-            [new NetworkAttachmentConfig { Target = front }, s.Task.Networks[0]])));
+        _world.UpdateService(web, s =>
+            s.WithTask(s.Task.WithNetworks([new NetworkAttachmentConfig { Target = front }, s.Task.Networks[0]]))
+        );
         Assert.Equal([$"{Ingress} 10.0.0.2/24", $"{back} 10.0.1.2/24", $"{front} 10.0.2.2/24"], VirtualIps(web));
 
         _world.UpdateService(web, static s => s.WithEndpoint(new EndpointSpec { Mode = ResolutionMode.Dnsrr }));
@@ -136,7 +148,9 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     {
         string back = _world.CreateNetwork("back");
 #pragma warning disable CS0612 // Old clients still set this field.
-        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Networks.Add(new NetworkAttachmentConfig { Target = back })));
+        string web = _world.CreateService(
+            TestSpecs.Replicated("web", 1, s => s.Networks.Add(new NetworkAttachmentConfig { Target = back }))
+        );
 #pragma warning restore CS0612
 
         Assert.Equal([$"{back} 10.0.1.2/24"], VirtualIps(web));
@@ -177,10 +191,10 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     public void PortUse_OfAServiceWithPorts_FindsConflicts()
     {
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
-        {
-            s.Publish(80);
-            s.Publish(81, 9090, PublishMode.Host);
-        }));
+            {
+                s.Publish(80);
+                s.Publish(81, 9090, PublishMode.Host);
+            }));
 
         Assert.Equal(web, Find(30_000, PublishMode.Ingress)?.Id);
         Assert.Equal(web, Find(30_000, PublishMode.Host)?.Id);

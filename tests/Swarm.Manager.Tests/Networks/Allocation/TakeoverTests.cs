@@ -34,8 +34,21 @@ public sealed class TakeoverTests
                 s.Join("back-id");
                 s.Publish(80);
             });
-            tx.Create(new Network { Id = "new-net", Spec = new NetworkSpec { Annotations = new Annotations { Name = "new-net" } } });
-            tx.Create(new Service { Id = "new-id", Spec = spec, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } });
+            tx.Create(
+                new Network
+                {
+                    Id = "new-net",
+                    Spec = new NetworkSpec { Annotations = new Annotations { Name = "new-net" } },
+                }
+            );
+            tx.Create(
+                new Service
+                {
+                    Id = "new-id",
+                    Spec = spec,
+                    SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                }
+            );
         });
 
         AllocationRules.Check(leader.State, "after the first command");
@@ -53,17 +66,29 @@ public sealed class TakeoverTests
     {
         StoreView state = DockerSwarm.Create();
         ClusterTask running = state.Get<ClusterTask>("web-task-1")!;
-        ClusterTask pending = running.WithId("copy").WithSlot(3).WithNodeId("")
+        ClusterTask pending = running
+            .WithId("copy")
+            .WithSlot(3)
+            .WithNodeId("")
             .WithStatus(new ClusterTaskStatus { State = TaskState.Pending, Timestamp = running.Status.Timestamp });
         Service service = state.Get<Service>("web-id")!;
         service = service.WithSpec(service.Spec.WithReplicas(3));
-        Service copy = service.WithId("zz-copy").WithSpec(TestSpecs.Replicated("copy", 0, static s => s.Join("back-id")))
+        Service copy = service
+            .WithId("zz-copy")
+            .WithSpec(TestSpecs.Replicated("copy", 0, static s => s.Join("back-id")))
             .WithEndpoint(new Endpoint { VirtualIps = { service.Endpoint.VirtualIps[1] } });
         Node free = state.Get<Node>("node-1")!.WithId("node-3").WithAttachments([]); // The other nodes already use the host port.
         IStoreObject[] objects =
         [
-            .. state.All<Cluster>(), .. state.All<Network>(), .. state.All<Node>(), free, service, copy, state.Get<Service>("agent-id")!,
-            pending, .. state.All<ClusterTask>(),
+            .. state.All<Cluster>(),
+            .. state.All<Network>(),
+            .. state.All<Node>(),
+            free,
+            service,
+            copy,
+            state.Get<Service>("agent-id")!,
+            pending,
+            .. state.All<ClusterTask>(),
         ];
 
         await using var leader = new Leader(StoreView.FromObjects(DockerSwarm.Index, objects), DockerSwarm.Now);

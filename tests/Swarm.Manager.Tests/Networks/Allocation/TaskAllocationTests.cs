@@ -18,13 +18,21 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     public void Task_WithNetworksAndPorts_HasAllThatItsAgentNeeds()
     {
         _world.AddNodes(1);
-        string back = _world.CreateNetwork("back"), host = _world.View.GetByName<Network>("host")!.Id;
+        string back = _world.CreateNetwork("back"),
+            host = _world.View.GetByName<Network>("host")!.Id;
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
-        {
-            s.Publish(80);
-            s.Task.Networks.Add(new NetworkAttachmentConfig { Target = host });
-            s.Task.Networks.Add(new NetworkAttachmentConfig { Target = back, Aliases = { "www" }, DriverAttachmentOpts = { ["a"] = "b" } });
-        }));
+            {
+                s.Publish(80);
+                s.Task.Networks.Add(new NetworkAttachmentConfig { Target = host });
+                s.Task.Networks.Add(
+                    new NetworkAttachmentConfig
+                    {
+                        Target = back,
+                        Aliases = { "www" },
+                        DriverAttachmentOpts = { ["a"] = "b" },
+                    }
+                );
+            }));
 
         ClusterTask task = Assert.Single(_world.Tasks(web));
         Network ingress = NetworkUsers.FindIngress(_world.View)!;
@@ -40,7 +48,8 @@ public sealed class TaskAllocationTests : IAsyncDisposable
                     DriverAttachmentOpts = { ["a"] = "b" },
                 },
             ],
-            task.Networks.AsEnumerable());
+            task.Networks.AsEnumerable()
+        );
         Assert.Equal(_world.Service(web).Endpoint, task.Endpoint);
         Assert.Equal((TaskState.Assigned, ""), (task.ObservedState(), PendingReason.Of(task)));
     }
@@ -65,7 +74,8 @@ public sealed class TaskAllocationTests : IAsyncDisposable
 
         Assert.Equal(
             [Assert.Single(_world.Running(web)).NodeId],
-            _world.View.All<Node>().Where(n => n.AddressesIn(back).Count == 1).Select(static n => n.Id));
+            _world.View.All<Node>().Where(n => n.AddressesIn(back).Count == 1).Select(static n => n.Id)
+        );
     }
 
     [Fact]
@@ -96,9 +106,12 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         _world.AddNode("engine", static n => n.Description.Engine = new EngineDescription
-        {
-            Plugins = { new PluginDescription { Type = "Network", Name = "overlay" } },
-        });
+            {
+                Plugins =
+                {
+                    new PluginDescription { Type = "Network", Name = "overlay" },
+                },
+            });
         string ingress = NetworkUsers.FindIngress(_world.View)!.Id;
         Assert.Equal(["engine"], _world.View.All<Node>().Where(n => n.AddressesIn(ingress).Count == 1).Select(static n => n.Id));
 
@@ -111,7 +124,16 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     public void Node_ThatCannotConnectTasks_HasNoIngressAddress()
     {
         static NodeDescription With(string type, string name) =>
-            new() { Engine = new EngineDescription { Plugins = { new PluginDescription { Type = type, Name = name } } } };
+            new()
+            {
+                Engine = new EngineDescription
+                {
+                    Plugins =
+                    {
+                        new PluginDescription { Type = type, Name = name },
+                    },
+                },
+            };
         _world.AddNodes(1);
         _world.AddNode("plain", static n => n.Description = With("Runtime", "docker"));
 
@@ -230,10 +252,10 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.SetLabel("n2", "color", "red");
         string small = _world.CreateSmallNetwork("small", 29);
         string web = _world.CreateService(TestSpecs.Replicated("web", 2, s =>
-        {
-            s.Join(small);
-            s.Constrain("node.labels.color==red");
-        }));
+            {
+                s.Join(small);
+                s.Constrain("node.labels.color==red");
+            }));
         _world.Advance(1);
         ClusterTask rejected = _world.Running(web).Single(static t => t.NodeId == "n1");
 
@@ -386,18 +408,25 @@ public sealed class TaskAllocationTests : IAsyncDisposable
 
     private ClusterTask AttachContainer(string id, string nodeId, string networkId, params string[] addresses)
     {
-        _world.Do(tx => tx.Create(new ClusterTask
-        {
-            Id = id,
-            NodeId = nodeId,
-            DesiredState = TaskState.Running,
-            Status = new ClusterTaskStatus { State = TaskState.New },
-            Spec = new TaskSpec
-            {
-                Attachment = new NetworkAttachmentSpec { ContainerId = "c-" + id },
-                Networks = { new NetworkAttachmentConfig { Target = networkId, Addresses = { addresses } } },
-            },
-        }));
+        _world.Do(tx =>
+            tx.Create(
+                new ClusterTask
+                {
+                    Id = id,
+                    NodeId = nodeId,
+                    DesiredState = TaskState.Running,
+                    Status = new ClusterTaskStatus { State = TaskState.New },
+                    Spec = new TaskSpec
+                    {
+                        Attachment = new NetworkAttachmentSpec { ContainerId = "c-" + id },
+                        Networks =
+                        {
+                            new NetworkAttachmentConfig { Target = networkId, Addresses = { addresses } },
+                        },
+                    },
+                }
+            )
+        );
         return _world.Get(id);
     }
 }

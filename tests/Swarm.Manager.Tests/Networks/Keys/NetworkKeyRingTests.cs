@@ -53,7 +53,9 @@ public sealed class NetworkKeyRingTests
     {
         var existing = new EncryptionKey
         {
-            Subsystem = NetworkKeySubsystems.Ipsec, Key = ByteString.CopyFromUtf8("0123456789abcdef"), LamportTime = 41,
+            Subsystem = NetworkKeySubsystems.Ipsec,
+            Key = ByteString.CopyFromUtf8("0123456789abcdef"),
+            LamportTime = 41,
         };
         Cluster before = TestObjects.Cluster().WithNetworkBootstrapKeys([existing]);
         Assert.False(NetworkKeyRing.IsComplete(before));

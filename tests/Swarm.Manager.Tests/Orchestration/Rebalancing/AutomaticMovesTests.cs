@@ -107,7 +107,8 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
         Start(_world, s =>
         {
             s.Restart(where == "no restart" ? RestartPolicy.Types.RestartCondition.None : RestartPolicy.Types.RestartCondition.Any);
-            s.Annotations.Labels[RebalanceLabels.Service] = where == "label of the service" ? RebalanceLabels.Never : RebalanceLabels.Always;
+            s.Annotations.Labels[RebalanceLabels.Service] =
+                where == "label of the service" ? RebalanceLabels.Never : RebalanceLabels.Always;
         });
         AddHost(_world, "n2");
         if (_world.View.Get<Node>(where)?.Clone() is { } node)
@@ -124,7 +125,9 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
     [Fact]
     public async Task PluginThrows_TheLeaderContinues()
     {
-        await using var world = new World(new OrchestrationOptions { Placement = new PlacementOptions().WithPlugins([new FailsOnSecondNode()]) });
+        await using var world = new World(
+            new OrchestrationOptions { Placement = new PlacementOptions().WithPlugins([new FailsOnSecondNode()]) }
+        );
         Start(world);
         ulong term = world.Writer.LeadingTerm;
         AddHost(world, "n2");
@@ -134,17 +137,17 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
     }
 
     [Fact]
-    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderSpreadsTheTasks() => new LeaderKills
-    {
-        Before = static world => Start(world),
-        Command = static world => AddHost(world, "n2"),
-    }.RunAsync(static (world, where) => Assert.True(Spread(world) == "n1=3 n2=3", $"{where}: {Spread(world)}"));
+    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderSpreadsTheTasks() =>
+        new LeaderKills { Before = static world => Start(world), Command = static world => AddHost(world, "n2") }.RunAsync(
+            static (world, where) => Assert.True(Spread(world) == "n1=3 n2=3", $"{where}: {Spread(world)}")
+        );
 
-    private static ServiceSpec Work(string name, ulong replicas, Action<ServiceSpec>? change = null) => TestSpecs.Replicated(name, replicas, s =>
-    {
-        s.Constrain($"engine.labels.{Program} == 1.0.0");
-        change?.Invoke(s);
-    });
+    private static ServiceSpec Work(string name, ulong replicas, Action<ServiceSpec>? change = null) =>
+        TestSpecs.Replicated(name, replicas, s =>
+        {
+            s.Constrain($"engine.labels.{Program} == 1.0.0");
+            change?.Invoke(s);
+        });
 
     private static void AddHost(World world, string id) =>
         world.AddNode(id, static n => n.Description.Engine = new EngineDescription { Labels = { [Program] = "1.0.0" } });
@@ -157,10 +160,15 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
     }
 
     private static string Spread(World world) =>
-        string.Join(' ', world.Running(Mailer).CountBy(static t => t.NodeId).Select(static n => $"{n.Key}={n.Value}").Order(StringComparer.Ordinal));
+        string.Join(
+            ' ',
+            world.Running(Mailer).CountBy(static t => t.NodeId).Select(static n => $"{n.Key}={n.Value}").Order(StringComparer.Ordinal)
+        );
 
     private int MovesTo(string nodeId) =>
-        _world.Changes.Count(c => c is { Old: null, New: ClusterTask task } && task.NodeId == nodeId && RebalanceLabels.GetReplaced(task).Length > 0);
+        _world.Changes.Count(c =>
+            c is { Old: null, New: ClusterTask task } && task.NodeId == nodeId && RebalanceLabels.GetReplaced(task).Length > 0
+        );
 
     private sealed class FailsOnSecondNode : IFilterPlugin
     {
@@ -168,6 +176,7 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
 
         public IReadOnlyList<QueueingHint> QueueingHints => [];
 
-        public string? Filter(PlacementContext context, NodeInfo node) => node.Id == "n2" ? throw new InvalidOperationException("a bug") : null;
+        public string? Filter(PlacementContext context, NodeInfo node) =>
+            node.Id == "n2" ? throw new InvalidOperationException("a bug") : null;
     }
 }

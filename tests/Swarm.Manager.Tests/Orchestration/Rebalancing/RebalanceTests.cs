@@ -36,8 +36,7 @@ public sealed class RebalanceTests : IAsyncDisposable
         RebalancePlan plan = Plan();
 
         Assert.Equal(2, plan.Moves.Count);
-        Assert.Equal(
-            [("n1", 3u, 2u), ("n2", 3u, 2u), ("n3", 0u, 2u)], plan.Nodes.Select(static n => (n.NodeId, n.Before, n.After)));
+        Assert.Equal([("n1", 3u, 2u), ("n2", 3u, 2u), ("n3", 0u, 2u)], plan.Nodes.Select(static n => (n.NodeId, n.Before, n.After)));
         Assert.Equal(writes, _world.Writes);
     }
 
@@ -186,16 +185,31 @@ public sealed class RebalanceTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string data = _world.CreateService(TestSpecs.Replicated("data", 4, static s => s.Task.Container.Mounts.Add(
-            new Mount { Type = MountType.Volume, Source = "data", Target = "/data" })));
-        string single = _world.CreateService(TestSpecs.Replicated(
-            "single", 4, static s => s.Annotations.Labels[RebalanceLabels.Service] = "never"));
-        string packed = _world.CreateService(TestSpecs.Replicated(
-            "packed", 4, static s => s.Annotations.Labels[PlacementLabels.Strategy] = "binpack"));
+                    new Mount
+                    {
+                        Type = MountType.Volume,
+                        Source = "data",
+                        Target = "/data",
+                    }
+                )));
+        string single = _world.CreateService(
+            TestSpecs.Replicated("single", 4, static s => s.Annotations.Labels[RebalanceLabels.Service] = "never")
+        );
+        string packed = _world.CreateService(
+            TestSpecs.Replicated("packed", 4, static s => s.Annotations.Labels[PlacementLabels.Strategy] = "binpack")
+        );
         string allowed = _world.CreateService(TestSpecs.Replicated("allowed", 4, static s =>
-        {
-            s.Annotations.Labels[RebalanceLabels.Service] = "always";
-            s.Task.Container.Mounts.Add(new Mount { Type = MountType.Volume, Source = "data", Target = "/data" });
-        }));
+            {
+                s.Annotations.Labels[RebalanceLabels.Service] = "always";
+                s.Task.Container.Mounts.Add(
+                    new Mount
+                    {
+                        Type = MountType.Volume,
+                        Source = "data",
+                        Target = "/data",
+                    }
+                );
+            }));
         _world.RunAgents();
         _world.AddNode("n2");
 
@@ -207,21 +221,24 @@ public sealed class RebalanceTests : IAsyncDisposable
     }
 
     [Fact]
-    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderFinishesTheMoves() => new LeaderKills
-    {
-        Before = static world => StartOnTwoNodes(world, 6),
-        Command = static world =>
+    public Task LeaderIsKilledAfterEachEntry_TheNextLeaderFinishesTheMoves() =>
+        new LeaderKills
         {
-            RebalancePlan plan = RebalancePlans.Create(world.View, [], 100, world.Time.GetUtcNow());
-            world.Do(tx => RebalanceRequests.Start(tx, plan.Moves, 1));
-        },
-    }.RunAsync(static (world, where) =>
-    {
-        List<ClusterTask> running = world.Running("svc-web");
-        Assert.True(running.Count == 6 && world.MustRun("svc-web").Count == 6, $"{where}: {running.Count} of 6 tasks run");
-        Assert.True(running.Count(static t => t.NodeId == "n3") == 2, $"{where}: the tasks have not moved");
-        Assert.True(RebalanceRequests.Read(world.View).State == State.Completed, $"{where}: {RebalanceRequests.Read(world.View)}");
-    });
+            Before = static world => StartOnTwoNodes(world, 6),
+            Command = static world =>
+            {
+                RebalancePlan plan = RebalancePlans.Create(world.View, [], 100, world.Time.GetUtcNow());
+                world.Do(tx => RebalanceRequests.Start(tx, plan.Moves, 1));
+            },
+        }.RunAsync(
+            static (world, where) =>
+            {
+                List<ClusterTask> running = world.Running("svc-web");
+                Assert.True(running.Count == 6 && world.MustRun("svc-web").Count == 6, $"{where}: {running.Count} of 6 tasks run");
+                Assert.True(running.Count(static t => t.NodeId == "n3") == 2, $"{where}: the tasks have not moved");
+                Assert.True(RebalanceRequests.Read(world.View).State == State.Completed, $"{where}: {RebalanceRequests.Read(world.View)}");
+            }
+        );
 
     private RebalanceStatus Status => RebalanceRequests.Read(_world.View);
 

@@ -62,7 +62,8 @@ internal sealed class AllocationRules
                 {
                     Assert.False(
                         range.Contains(other.BaseAddress) || other.Contains(range.BaseAddress),
-                        $"{_where}: {range} of {network.Id} overlaps with {other} of {owner}");
+                        $"{_where}: {range} of {network.Id} overlaps with {other} of {owner}"
+                    );
                 }
 
                 ranges.Add((range, network.Id));
@@ -98,7 +99,8 @@ internal sealed class AllocationRules
                 IPAddress parsed = NetworkObjects.ParseAddress(address)!;
                 Assert.True(
                     attachment.Network.GetSubnets().Any(s => s.Contains(parsed)),
-                    $"{_where}: {address} of {owner} is not in {attachment.Network.Id}");
+                    $"{_where}: {address} of {owner} is not in {attachment.Network.Id}"
+                );
             }
         }
     }

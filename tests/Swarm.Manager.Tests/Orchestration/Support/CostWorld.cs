@@ -39,13 +39,15 @@ internal sealed class CostWorld : IDisposable
         {
             for (int i = 0; i < Nodes; i++)
             {
-                tx.Create(new Node
-                {
-                    Id = $"n{i}",
-                    Spec = new NodeSpec(),
-                    Description = new NodeDescription { Resources = new Resources { MemoryBytes = 64L << 30 } },
-                    Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
-                });
+                tx.Create(
+                    new Node
+                    {
+                        Id = $"n{i}",
+                        Spec = new NodeSpec(),
+                        Description = new NodeDescription { Resources = new Resources { MemoryBytes = 64L << 30 } },
+                        Status = new NodeStatus { State = NodeStatus.Types.State.Ready },
+                    }
+                );
             }
         });
         _agents = new SimulatedAgents(_writer.Feed, Run);
@@ -85,13 +87,20 @@ internal sealed class CostWorld : IDisposable
     /// <summary>Creates a service, and waits until all its tasks have nodes.</summary>
     public Costs CreateService(string id, int replicas)
     {
-        Costs costs = Measure(() => Run(tx => tx.Create(new Service
-        {
-            Id = id,
-            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-            Spec = TestSpecs.Replicated(
-                id, (ulong)replicas, static s => s.Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() }),
-        })));
+        Costs costs = Measure(() =>
+            Run(tx =>
+                tx.Create(
+                    new Service
+                    {
+                        Id = id,
+                        SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                        Spec = TestSpecs.Replicated(id, (ulong)replicas, static s =>
+                            s.Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() }
+                        ),
+                    }
+                )
+            )
+        );
         Assert.Equal(replicas, State.TasksByService(id).Count(static t => t.ObservedState() == TaskState.Assigned));
         return costs;
     }
@@ -110,7 +119,8 @@ internal sealed class CostWorld : IDisposable
         });
         Service updated = State.Get<Service>(id)!;
         Assert.Equal(UpdateStatus.Types.UpdateState.Completed, updated.UpdateStatus.State);
-        int running = State.TasksByService(id)
+        int running = State
+            .TasksByService(id)
             .Count(t => t.SpecVersion.Equals(updated.SpecVersion) && t.ObservedState() == TaskState.Running);
         Assert.Equal(updated.Spec.Replicated.Replicas, (ulong)running);
         return costs;

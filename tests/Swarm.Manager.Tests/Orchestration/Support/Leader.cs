@@ -24,7 +24,8 @@ internal sealed class Leader : IAsyncDisposable
             OrchestrationControllers.Default(),
             _mailbox,
             seed: 7,
-            start: state);
+            start: state
+        );
         _writer.Start();
         _mailbox.Pump();
         Assert.True(_writer.IsLeading && _writer.Counters.IsIdle);

@@ -27,10 +27,8 @@ internal static class Networks
         return new Network { Id = "net-" + name, Spec = spec };
     }
 
-    public static IPAMOptions Range(params string[] subnets) => new()
-    {
-        Configs = { subnets.Select(static s => new IPAMConfig { Subnet = s }) },
-    };
+    public static IPAMOptions Range(params string[] subnets) =>
+        new() { Configs = { subnets.Select(static s => new IPAMConfig { Subnet = s }) } };
 
     public static void Join(this ServiceSpec spec, params string[] networks) =>
         spec.Task.Networks.AddRange(networks.Select(static n => new NetworkAttachmentConfig { Target = n }));
@@ -38,7 +36,14 @@ internal static class Networks
     public static void Publish(this ServiceSpec spec, uint target, uint published = 0, PublishMode mode = PublishMode.Ingress)
     {
         spec.Endpoint ??= new EndpointSpec();
-        spec.Endpoint.Ports.Add(new PortConfig { TargetPort = target, PublishedPort = published, PublishMode = mode });
+        spec.Endpoint.Ports.Add(
+            new PortConfig
+            {
+                TargetPort = target,
+                PublishedPort = published,
+                PublishMode = mode,
+            }
+        );
     }
 
     public static Network GetNetwork(this World world, string id) => world.View.Get<Network>(id)!;

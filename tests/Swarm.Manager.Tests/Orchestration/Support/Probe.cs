@@ -8,9 +8,7 @@ internal sealed class Probe(List<StoreChange> changes) : IController
 {
     public string Name => "probe";
 
-    public void Initialize(IControllerInitContext context)
-    {
-    }
+    public void Initialize(IControllerInitContext context) { }
 
     public void OnChanged(in StoreChange change, IStoreReader head) => changes.Add(change);
 

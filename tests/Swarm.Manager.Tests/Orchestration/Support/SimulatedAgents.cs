@@ -48,7 +48,16 @@ internal sealed class SimulatedAgents : IDisposable
         {
             if (tx.Get<ClusterTask>(id) is { } task && task.ObservedState() < state)
             {
-                tx.Update(task.WithStatus(new ClusterTaskStatus { State = state, Timestamp = tx.Now, AppliedAt = tx.Now }));
+                tx.Update(
+                    task.WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = state,
+                            Timestamp = tx.Now,
+                            AppliedAt = tx.Now,
+                        }
+                    )
+                );
             }
         }
     }

@@ -49,10 +49,18 @@ internal static class TestSpecs
         spec.WithReplicated(new ReplicatedService { Replicas = replicas });
 
     public static void Restart(
-        this ServiceSpec spec, RestartPolicy.Types.RestartCondition condition, double delay = 5, ulong attempts = 0, double window = 0) =>
+        this ServiceSpec spec,
+        RestartPolicy.Types.RestartCondition condition,
+        double delay = 5,
+        ulong attempts = 0,
+        double window = 0
+    ) =>
         spec.Task.Restart = new RestartPolicy
         {
-            Condition = condition, Delay = Seconds(delay), MaxAttempts = attempts, Window = Seconds(window),
+            Condition = condition,
+            Delay = Seconds(delay),
+            MaxAttempts = attempts,
+            Window = Seconds(window),
         };
 
     public static void Constrain(this ServiceSpec spec, params string[] constraints)
@@ -63,9 +71,10 @@ internal static class TestSpecs
 
     public static Duration Seconds(double seconds) => Duration.FromTimeSpan(TimeSpan.FromSeconds(seconds));
 
-    private static ServiceSpec Plain(string name) => new()
-    {
-        Annotations = new Annotations { Name = name },
-        Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
-    };
+    private static ServiceSpec Plain(string name) =>
+        new()
+        {
+            Annotations = new Annotations { Name = name },
+            Task = new TaskSpec { Container = new ContainerSpec { Image = "web:1" } },
+        };
 }

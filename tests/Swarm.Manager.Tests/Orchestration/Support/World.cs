@@ -28,26 +28,41 @@ internal sealed class World : IAsyncDisposable
     /// <param name="faults">The seed of a log that loses entries and leadership. Null means a log without faults.</param>
     /// <param name="more">Controllers in addition to the standard controllers.</param>
     public World(
-        OrchestrationOptions? options = null, StoreWriterOptions? writer = null, ulong? faults = null, params Func<IController>[] more)
+        OrchestrationOptions? options = null,
+        StoreWriterOptions? writer = null,
+        ulong? faults = null,
+        params Func<IController>[] more
+    )
         : this(StoreView.Empty, new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero), options, writer, faults, more) =>
-        Do(tx => tx.Create(new Cluster
-        {
-            Id = Cluster,
-            Spec = new ClusterSpec
-            {
-                Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
-                Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = 5 },
-            },
-        }));
+        Do(tx =>
+            tx.Create(
+                new Cluster
+                {
+                    Id = Cluster,
+                    Spec = new ClusterSpec
+                    {
+                        Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
+                        Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = 5 },
+                    },
+                }
+            )
+        );
 
     private World(
-        StoreView start, DateTimeOffset now, OrchestrationOptions? options, StoreWriterOptions? writer, ulong? faults, Func<IController>[] more)
+        StoreView start,
+        DateTimeOffset now,
+        OrchestrationOptions? options,
+        StoreWriterOptions? writer,
+        ulong? faults,
+        Func<IController>[] more
+    )
     {
         Time = new FakeTimeProvider(now);
         Mailbox = new ManualMailbox(Time);
         _faulty = faults is { } seed ? new FaultyProposer(Mailbox, seed) : null;
         _local = new LocalProposer(Mailbox, start.Index);
-        IEnumerable<Func<IController>> standard = OrchestrationControllers.Default(options)
+        IEnumerable<Func<IController>> standard = OrchestrationControllers
+            .Default(options)
             .Select(create => (Func<IController>)(() => new EventRecorder(create(), Events)));
         IReadOnlyList<Func<IController>> controllers = [.. standard, .. more, () => new Probe(Changes)];
         writer ??= new StoreWriterOptions { DetectMutation = true, VerifyEntries = true };
@@ -134,7 +149,8 @@ internal sealed class World : IAsyncDisposable
 
             Assert.True(
                 _faulty is not null && rejection?.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown,
-                done.Exception?.InnerException?.ToString());
+                done.Exception?.InnerException?.ToString()
+            );
             Time.Advance(TimeSpan.FromMilliseconds(10));
             Mailbox.Pump();
         }
@@ -158,10 +174,15 @@ internal sealed class World : IAsyncDisposable
         var node = new Node
         {
             Id = id,
-            Spec = new NodeSpec { Annotations = new Annotations { Name = id }, Membership = NodeSpec.Types.Membership.Accepted },
+            Spec = new NodeSpec
+            {
+                Annotations = new Annotations { Name = id },
+                Membership = NodeSpec.Types.Membership.Accepted,
+            },
             Description = new NodeDescription
             {
-                Hostname = id, Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 8L << 30 },
+                Hostname = id,
+                Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 8L << 30 },
             },
             Status = new NodeStatus { State = NodeState.Ready, Addr = "127.0.0.1" },
         };
@@ -182,8 +203,14 @@ internal sealed class World : IAsyncDisposable
     public void SetAvailability(string id, Availability availability) =>
         ChangeNode(id, n => n.WithSpec(n.Spec.WithAvailability(availability)));
 
-    public void SetLabel(string id, string key, string value) => ChangeNode(id, n => n.WithSpec(n.Spec.WithAnnotations(
-        n.Spec.Annotations.WithLabels(new Dictionary<string, string>(StringComparer.Ordinal) { [key] = value }))));
+    public void SetLabel(string id, string key, string value) =>
+        ChangeNode(id, n =>
+            n.WithSpec(
+                n.Spec.WithAnnotations(
+                    n.Spec.Annotations.WithLabels(new Dictionary<string, string>(StringComparer.Ordinal) { [key] = value })
+                )
+            )
+        );
 
     /// <summary>The node reports that its host is shutting down. Its agent continues.</summary>
     public void Leave(string id) =>
@@ -202,49 +229,68 @@ internal sealed class World : IAsyncDisposable
         ChangeNode(id, n => n.WithStatus(n.Status.WithState(NodeState.Ready)));
     }
 
-    public void RemoveNode(string id) => Do(tx =>
-    {
-        if (tx.Get<Node>(id) is null)
+    public void RemoveNode(string id) =>
+        Do(tx =>
         {
-            return; // An earlier attempt with an unknown outcome was applied.
-        }
+            if (tx.Get<Node>(id) is null)
+            {
+                return; // An earlier attempt with an unknown outcome was applied.
+            }
 
-        foreach (ClusterTask task in tx.TasksByNode(id).ToList())
-        {
-            tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Orphaned, Timestamp = tx.Now, Message = "node removed" }));
-        }
+            foreach (ClusterTask task in tx.TasksByNode(id).ToList())
+            {
+                tx.Update(
+                    task.WithStatus(
+                        new ClusterTaskStatus
+                        {
+                            State = TaskState.Orphaned,
+                            Timestamp = tx.Now,
+                            Message = "node removed",
+                        }
+                    )
+                );
+            }
 
-        tx.Remove<Node>(id);
-    });
+            tx.Remove<Node>(id);
+        });
 
     public string CreateService(ServiceSpec spec)
     {
         string id = "svc-" + spec.Annotations.Name;
         bool isScheduled = JobSchedule.Find(spec) is not null;
-        Do(tx => tx.Create(new Service
-        {
-            Id = id,
-            Spec = spec,
-            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
-            JobStatus = !JobRuns.IsJob(spec) ? null
-                : new JobStatus { JobIteration = new ObjectVersion(), LastExecution = isScheduled ? null : tx.Now },
-        }));
+        Do(tx =>
+            tx.Create(
+                new Service
+                {
+                    Id = id,
+                    Spec = spec,
+                    SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+                    JobStatus = !JobRuns.IsJob(spec)
+                        ? null
+                        : new JobStatus { JobIteration = new ObjectVersion(), LastExecution = isScheduled ? null : tx.Now },
+                }
+            )
+        );
         return id;
     }
 
     /// <summary>Starts the next run of a job, as a forced update does.</summary>
-    public void StartRun(string id) => Do(tx => tx.Update(tx.Get<Service>(id)!.WithJobStatus(JobRuns.StartNext(tx.Get<Service>(id)!, tx.Now))));
+    public void StartRun(string id) =>
+        Do(tx => tx.Update(tx.Get<Service>(id)!.WithJobStatus(JobRuns.StartNext(tx.Get<Service>(id)!, tx.Now))));
 
-    public void UpdateService(string id, Func<ServiceSpec, ServiceSpec> change) => Do(tx =>
-    {
-        Service service = tx.Get<Service>(id)!;
-        tx.Update(service
-            .WithPreviousSpec(service.Spec)
-            .WithPreviousSpecVersion(service.SpecVersion)
-            .WithSpec(change(service.Spec))
-            .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex })
-            .WithUpdateStatus(null));
-    });
+    public void UpdateService(string id, Func<ServiceSpec, ServiceSpec> change) =>
+        Do(tx =>
+        {
+            Service service = tx.Get<Service>(id)!;
+            tx.Update(
+                service
+                    .WithPreviousSpec(service.Spec)
+                    .WithPreviousSpecVersion(service.SpecVersion)
+                    .WithSpec(change(service.Spec))
+                    .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex })
+                    .WithUpdateStatus(null)
+            );
+        });
 
     public void Scale(string id, ulong replicas) => UpdateService(id, s => s.WithReplicas(replicas));
 
@@ -303,8 +349,13 @@ internal sealed class World : IAsyncDisposable
 
     public Service Service(string id) => View.Get<Service>(id)!;
 
-    public List<ClusterTask> Tasks(string serviceId) => [.. View.TasksByService(serviceId).OrderBy(static t => t.Slot)
-        .ThenBy(static t => t.NodeId, StringComparer.Ordinal).ThenBy(static t => t.Meta.CreatedAt.ToDateTimeOffset())];
+    public List<ClusterTask> Tasks(string serviceId) =>
+        [
+            .. View.TasksByService(serviceId)
+                .OrderBy(static t => t.Slot)
+                .ThenBy(static t => t.NodeId, StringComparer.Ordinal)
+                .ThenBy(static t => t.Meta.CreatedAt.ToDateTimeOffset()),
+        ];
 
     /// <summary>The tasks that must run, or must get ready.</summary>
     public List<ClusterTask> MustRun(string serviceId) => Tasks(serviceId).FindAll(static t => t.DesiredState <= TaskState.Running);
@@ -347,9 +398,18 @@ internal sealed class World : IAsyncDisposable
             return;
         }
 
-        tx.Update(task.WithStatus(new ClusterTaskStatus
-        {
-            State = state, Timestamp = tx.Now, AppliedAt = tx.Now, AppliedBy = task.NodeId, Err = error, Message = "reported",
-        }));
+        tx.Update(
+            task.WithStatus(
+                new ClusterTaskStatus
+                {
+                    State = state,
+                    Timestamp = tx.Now,
+                    AppliedAt = tx.Now,
+                    AppliedBy = task.NodeId,
+                    Err = error,
+                    Message = "reported",
+                }
+            )
+        );
     }
 }

@@ -54,7 +54,11 @@ public class CertificatePathValidatorTests
         ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var middle = new Authority(key, Sign(root, "CN=middle", key, authority: true));
         X509Certificate2 leaf = Sign(middle, "CN=node", ECDsa.Create(), authority: false);
-        Assert.Contains("longer than the issuer allows", FindProblem(leaf, [middle.Certificate], [root.Certificate]), StringComparison.Ordinal);
+        Assert.Contains(
+            "longer than the issuer allows",
+            FindProblem(leaf, [middle.Certificate], [root.Certificate]),
+            StringComparison.Ordinal
+        );
         Assert.Null(FindProblem(Sign(root, "CN=node", ECDsa.Create(), authority: false), [], [root.Certificate]));
     }
 
@@ -89,7 +93,12 @@ public class CertificatePathValidatorTests
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         using X509Certificate2 root = request.CreateSelfSigned(Now.AddDays(-1), Now.AddDays(10));
         var leaf = new CertificateRequest("CN=node", ECDsa.Create(), HashAlgorithmName.SHA256).Create(
-            root.SubjectName, X509SignatureGenerator.CreateForRSA(key, RSASignaturePadding.Pkcs1), Now.AddDays(-1), Now.AddDays(1), [1]);
+            root.SubjectName,
+            X509SignatureGenerator.CreateForRSA(key, RSASignaturePadding.Pkcs1),
+            Now.AddDays(-1),
+            Now.AddDays(1),
+            [1]
+        );
         Assert.Null(FindProblem(leaf, [], [root]));
     }
 
@@ -100,14 +109,20 @@ public class CertificatePathValidatorTests
         var request = new CertificateRequest("CN=node", ECDsa.Create(), HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509Extension("1.2.3.4", [4, 0], critical: true));
         X509Certificate2 leaf = request.Create(
-            root.Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(root.Key), Now.AddDays(-1), Now.AddDays(1), [1]);
+            root.Certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(root.Key),
+            Now.AddDays(-1),
+            Now.AddDays(1),
+            [1]
+        );
         Assert.Contains("critical", FindProblem(leaf, [], [root.Certificate]), StringComparison.Ordinal);
     }
 
     [Fact]
     public void HasName_ManagerCertificate_NamesManagerNodeAndAuthority()
     {
-        NodeCredentials manager = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, Now)
+        NodeCredentials manager = ClusterCa
+            .Create(OperatingSystemCertificateIssuer.Instance, Now)
             .IssueCredentials("n1", NodeRole.Manager, "c", TimeSpan.FromDays(1), Now);
         using X509Certificate2 certificate = PemCertificates.Read(manager.Pair.CertificatePem)[0];
         Assert.All(["swarm-manager", "SWARM-CA", "n1"], name => Assert.True(CertificatePathValidator.HasName(certificate, name)));
@@ -129,7 +144,12 @@ public class CertificatePathValidatorTests
     {
         var request = new CertificateRequest(name, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(authority, false, 0, true));
-        return request.Create(issuer.Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(issuer.Key),
-            Now.AddHours(-1), Now.AddDays(90), RandomNumberGenerator.GetBytes(8));
+        return request.Create(
+            issuer.Certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(issuer.Key),
+            Now.AddHours(-1),
+            Now.AddDays(90),
+            RandomNumberGenerator.GetBytes(8)
+        );
     }
 }

@@ -26,8 +26,9 @@ public sealed class CrossCertificateTests
         NodeCredentials node = ca.IssueCredentials("n", NodeRole.Manager, "c", TimeSpan.FromDays(1), TestTime.Now);
 
         Assert.All([first, second, third], root => issuer.Verify(node.Pair.CertificatePem, root.CertificatePem, TestTime.Now));
-        Assert.Throws<SwarmException>(
-            () => issuer.Verify(node.Pair.CertificatePem, issuer.CreateRoot(TestTime.Now).CertificatePem, TestTime.Now));
+        Assert.Throws<SwarmException>(() =>
+            issuer.Verify(node.Pair.CertificatePem, issuer.CreateRoot(TestTime.Now).CertificatePem, TestTime.Now)
+        );
         Assert.Equal(second.CertificatePem, node.RootPem);
         Assert.Equal(issuer.ReadAuthority(third.CertificatePem).PublicKey, node.TlsInfo.CertIssuerPublicKey);
         Assert.True(ca.CreateToken().Matches(second.CertificatePem));
@@ -43,8 +44,7 @@ public sealed class CrossCertificateTests
         Assert.NotEqual(issuer.ReadAuthority(former.CertificatePem).Subject, issuer.ReadAuthority(root.CertificatePem).Subject);
 
         ByteString before = Issue(new ClusterCa(issuer, former));
-        ByteString after = Issue(new ClusterCa(
-            issuer, root, former.CertificatePem, issuer.CrossSign(former, root.CertificatePem)));
+        ByteString after = Issue(new ClusterCa(issuer, root, former.CertificatePem, issuer.CrossSign(former, root.CertificatePem)));
 
         issuer.Verify(before, former.CertificatePem, TestTime.Now);
         issuer.Verify(after, former.CertificatePem, TestTime.Now);
@@ -62,8 +62,9 @@ public sealed class CrossCertificateTests
         CertificateKeyPair root = issuer.CreateRoot(TestTime.Now);
         CertificateKeyPair other = issuer.CreateRoot(TestTime.Now);
 
-        SwarmException error = Assert.Throws<SwarmException>(
-            () => issuer.CrossSign(new CertificateKeyPair(root.CertificatePem, other.KeyPem), other.CertificatePem));
+        SwarmException error = Assert.Throws<SwarmException>(() =>
+            issuer.CrossSign(new CertificateKeyPair(root.CertificatePem, other.KeyPem), other.CertificatePem)
+        );
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
     }
@@ -73,11 +74,14 @@ public sealed class CrossCertificateTests
     public void ReadAuthority_CertificateOfANode_IsRejected(bool isSimulated)
     {
         CertificateIssuer issuer = CreateIssuer(isSimulated);
-        NodeCredentials node = ClusterCa.Create(issuer, TestTime.Now)
+        NodeCredentials node = ClusterCa
+            .Create(issuer, TestTime.Now)
             .IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now);
 
         Assert.Equal(
-            SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => issuer.ReadAuthority(node.Pair.CertificatePem)).Code);
+            SwarmErrorCode.InvalidArgument,
+            Assert.Throws<SwarmException>(() => issuer.ReadAuthority(node.Pair.CertificatePem)).Code
+        );
     }
 
     [Fact]
@@ -103,7 +107,9 @@ public sealed class CrossCertificateTests
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
         using X509Certificate2 root = request.CreateSelfSigned(TestTime.Now.AddDays(-1), TestTime.Now.AddYears(20));
         return new CertificateKeyPair(
-            ByteString.CopyFromUtf8(root.ExportCertificatePem() + "\n"), ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem()));
+            ByteString.CopyFromUtf8(root.ExportCertificatePem() + "\n"),
+            ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem())
+        );
     }
 
     private static ByteString Join(ByteString first, ByteString second) => ByteString.CopyFrom([.. first.Span, .. second.Span]);

@@ -29,8 +29,7 @@ public sealed class CertificateDirectoryTests : IDisposable
         string[] files = Directory.GetFiles(_directory.Path);
         Assert.Equal(["swarm-node.crt", "swarm-node.key", "swarm-root-ca.crt"], files.Select(Path.GetFileName).Order());
         Assert.All(files, f => Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(f)));
-        Assert.Equal(
-            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(_directory.Path));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute, File.GetUnixFileMode(_directory.Path));
     }
 
     [Fact]
@@ -114,7 +113,11 @@ public sealed class CertificateDirectoryTests : IDisposable
         string file = Path.Combine(_root, "file");
         File.WriteAllText(file, "");
         var directory = new CertificateDirectory(Path.Combine(file, "certificates"), Issuer);
-        Assert.Contains(directory.Path, Assert.Throws<SwarmException>(() => directory.Save(Credentials("n1"))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            directory.Path,
+            Assert.Throws<SwarmException>(() => directory.Save(Credentials("n1"))).Message,
+            StringComparison.Ordinal
+        );
         Assert.Throws<SwarmException>(() => new CertificateDirectory("/proc/swarm-test", Issuer).Save(Credentials("n1")));
     }
 
@@ -126,7 +129,9 @@ public sealed class CertificateDirectoryTests : IDisposable
         _directory.Save(Credentials("n1"));
         Assert.Equal(_ca.KeyPem, new ClusterCa(Issuer, _directory.LoadRoot()!).KeyPem);
         Assert.Equal(
-            UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(_directory.Path, "swarm-root-ca.key")));
+            UnixFileMode.UserRead | UnixFileMode.UserWrite,
+            File.GetUnixFileMode(Path.Combine(_directory.Path, "swarm-root-ca.key"))
+        );
         _directory.RemoveRootKey();
         Assert.Null(_directory.LoadRoot());
         Assert.NotNull(_directory.Load());

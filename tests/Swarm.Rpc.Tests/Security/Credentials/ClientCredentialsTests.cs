@@ -60,13 +60,20 @@ public sealed class ClientCredentialsTests
         using X509Certificate2 certificate = PemCertificates.Read(client.Pair.CertificatePem)[0];
         using X509Certificate2 root = PemCertificates.Read(ca.CertificatePem)[0];
 
-        Assert.Equal(["1.3.6.1.5.5.7.3.2"], certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().Single()
-            .EnhancedKeyUsages.Cast<Oid>().Select(static o => o.Value));
+        Assert.Equal(
+            ["1.3.6.1.5.5.7.3.2"],
+            certificate
+                .Extensions.OfType<X509EnhancedKeyUsageExtension>()
+                .Single()
+                .EnhancedKeyUsages.Cast<Oid>()
+                .Select(static o => o.Value)
+        );
         Assert.False(CertificatePathValidator.HasName(certificate, "swarm-manager"));
         Assert.Null(CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Client, TestTime.Now));
         Assert.Equal(
             "the certificate cannot be used as a server certificate",
-            CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Server, TestTime.Now));
+            CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Server, TestTime.Now)
+        );
     }
 
     [Fact]

@@ -38,20 +38,26 @@ public class ClusterCaTests
         NodeCredentials credentials = _ca.IssueCredentials("node1", role, "cluster1", SwarmDefaults.NodeCertificateExpiry, TestTime.Now);
         using X509Certificate2 certificate = PemCertificates.Read(credentials.Pair.CertificatePem)[0];
 
-        Assert.Equal(["2.5.4.10=cluster1", $"2.5.4.11={unit}", "2.5.4.3=node1"], certificate.SubjectName
-            .EnumerateRelativeDistinguishedNames(reversed: false)
-            .Select(p => $"{p.GetSingleElementType().Value}={p.GetSingleElementValue()}"));
+        Assert.Equal(
+            ["2.5.4.10=cluster1", $"2.5.4.11={unit}", "2.5.4.3=node1"],
+            certificate
+                .SubjectName.EnumerateRelativeDistinguishedNames(reversed: false)
+                .Select(p => $"{p.GetSingleElementType().Value}={p.GetSingleElementValue()}")
+        );
         Assert.Equal(names, new X509SubjectAlternativeNameExtension(certificate.Extensions["2.5.29.17"]!.RawData).EnumerateDnsNames());
         var usage = certificate.Extensions.OfType<X509KeyUsageExtension>().Single();
         Assert.True(usage.Critical && usage.KeyUsages == (X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment));
-        Assert.Equal(["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"], certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().Single()
-            .EnhancedKeyUsages.Cast<Oid>().Select(o => o.Value));
+        Assert.Equal(
+            ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"],
+            certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().Single().EnhancedKeyUsages.Cast<Oid>().Select(o => o.Value)
+        );
         var basic = certificate.Extensions.OfType<X509BasicConstraintsExtension>().Single();
         Assert.True(basic.Critical && !basic.CertificateAuthority);
         using X509Certificate2 root = PemCertificates.Read(_ca.CertificatePem)[0];
         Assert.Equal(
             root.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Single().SubjectKeyIdentifierBytes.ToArray(),
-            certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().Single().KeyIdentifier!.Value.ToArray());
+            certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().Single().KeyIdentifier!.Value.ToArray()
+        );
         Assert.Single(certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>());
         Assert.Equal(TestTime.Now - TimeSpan.FromHours(1), credentials.NotBefore);
         Assert.Equal(TestTime.Now + TimeSpan.FromDays(90), credentials.NotAfter);
@@ -82,7 +88,13 @@ public class ClusterCaTests
     [Fact]
     public void IssueNodeCertificate_BeyondTheRoot_EndsWithTheRoot()
     {
-        NodeCredentials credentials = _ca.IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(90), TestTime.Now.AddYears(20).AddDays(-1));
+        NodeCredentials credentials = _ca.IssueCredentials(
+            "n",
+            NodeRole.Worker,
+            "c",
+            TimeSpan.FromDays(90),
+            TestTime.Now.AddYears(20).AddDays(-1)
+        );
         Assert.Equal(TestTime.Now.AddYears(20), credentials.NotAfter);
     }
 
@@ -98,10 +110,17 @@ public class ClusterCaTests
             ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
             : X509SignatureGenerator.CreateForECDsa((ECDsa)key);
         var name = new X500DistinguishedName("CN=root");
-        using X509Certificate2 root = new CertificateRequest(name, signer.PublicKey, HashAlgorithmName.SHA256)
-            .Create(name, signer, from, from.AddYears(1), [1]);
+        using X509Certificate2 root = new CertificateRequest(name, signer.PublicKey, HashAlgorithmName.SHA256).Create(
+            name,
+            signer,
+            from,
+            from.AddYears(1),
+            [1]
+        );
         var pair = new CertificateKeyPair(
-            ByteString.CopyFromUtf8(root.ExportCertificatePem()), ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem()));
+            ByteString.CopyFromUtf8(root.ExportCertificatePem()),
+            ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem())
+        );
         var subject = new CertificateSubject("c", SwarmRoleNames.Worker, "n");
         ByteString request = Issuer.CreateRequest().CertificatePem;
         Issuer.CheckRequest(request);
@@ -112,7 +131,8 @@ public class ClusterCaTests
         var same = new CertificateRequest(subject.Encode(), requested, HashAlgorithmName.SHA256);
         issued.Extensions.ToList().ForEach(same.CertificateExtensions.Add);
         using X509Certificate2 expected = same.Create(name, signer, from, from.AddDays(2), issued.SerialNumberBytes.Span);
-        static byte[] Signed(X509Certificate2 c) => new AsnReader(c.RawData, AsnEncodingRules.DER).ReadSequence().ReadEncodedValue().ToArray();
+        static byte[] Signed(X509Certificate2 c) =>
+            new AsnReader(c.RawData, AsnEncodingRules.DER).ReadSequence().ReadEncodedValue().ToArray();
         Assert.Equal(Signed(expected), Signed(issued));
         Assert.True(CertificateSignature.Verify(issued, root));
     }
@@ -121,8 +141,15 @@ public class ClusterCaTests
     public void Issue_KeyOfAnotherRoot_IsRejected()
     {
         var pair = new CertificateKeyPair(_ca.CertificatePem, Issuer.CreateRequest().KeyPem);
-        var e = Assert.Throws<SwarmException>(() => Issuer.Issue(
-            pair, Issuer.CreateRequest().CertificatePem, new CertificateSubject("c", SwarmRoleNames.Worker, "n"), TestTime.Now, TestTime.Now));
+        var e = Assert.Throws<SwarmException>(() =>
+            Issuer.Issue(
+                pair,
+                Issuer.CreateRequest().CertificatePem,
+                new CertificateSubject("c", SwarmRoleNames.Worker, "n"),
+                TestTime.Now,
+                TestTime.Now
+            )
+        );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
     }
 
@@ -133,7 +160,9 @@ public class ClusterCaTests
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
-        Assert.Throws<SwarmException>(() => OperatingSystemCertificateIssuer.OpenRoot(hasCertificate ? _ca.CertificatePem : ByteString.Empty, key));
+        Assert.Throws<SwarmException>(() =>
+            OperatingSystemCertificateIssuer.OpenRoot(hasCertificate ? _ca.CertificatePem : ByteString.Empty, key)
+        );
 
         Assert.Throws<ObjectDisposedException>(key.ExportPkcs8PrivateKey);
     }
@@ -145,7 +174,9 @@ public class ClusterCaTests
         der[^1] ^= 1;
         ByteString request = ToPem(der);
         Assert.Throws<SwarmException>(() => Issuer.CheckRequest(request));
-        Assert.Throws<SwarmException>(() => _ca.IssueNodeCertificate(request, "n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now));
+        Assert.Throws<SwarmException>(() =>
+            _ca.IssueNodeCertificate(request, "n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now)
+        );
     }
 
     [Fact]
@@ -161,8 +192,17 @@ public class ClusterCaTests
     public void IssueNodeCertificate_TwoCertificates_HaveDifferentSerialNumbers()
     {
         ByteString request = Issuer.CreateRequest().CertificatePem;
-        string[] serials = [.. Enumerable.Range(0, 20).Select(_ => PemCertificates.Read(
-            _ca.IssueNodeCertificate(request, "n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now))[0].SerialNumber).Distinct()];
+        string[] serials =
+        [
+            .. Enumerable
+                .Range(0, 20)
+                .Select(_ =>
+                    PemCertificates
+                        .Read(_ca.IssueNodeCertificate(request, "n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now))[0]
+                        .SerialNumber
+                )
+                .Distinct(),
+        ];
         Assert.Equal(20, serials.Length);
     }
 
@@ -222,7 +262,8 @@ public class ClusterCaTests
     {
         NodeCredentials credentials = _ca.IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now);
         Assert.All([$"{credentials}", $"{credentials.Pair}", $"{_ca}"], text =>
-            Assert.DoesNotContain("PRIVATE", text, StringComparison.Ordinal));
+            Assert.DoesNotContain("PRIVATE", text, StringComparison.Ordinal)
+        );
         Assert.Contains("PRIVATE", credentials.Pair.KeyPem.ToStringUtf8(), StringComparison.Ordinal);
     }
 
@@ -234,7 +275,11 @@ public class ClusterCaTests
         Issuer.Verify(certificate, _ca.CertificatePem, TestTime.Now);
         string Rejection(ByteString root, DateTimeOffset now) =>
             Assert.Throws<SwarmException>(() => Issuer.Verify(certificate, root, now)).Message;
-        Assert.Contains("not signed by", Rejection(ClusterCa.Create(Issuer, TestTime.Now).CertificatePem, TestTime.Now), StringComparison.Ordinal);
+        Assert.Contains(
+            "not signed by",
+            Rejection(ClusterCa.Create(Issuer, TestTime.Now).CertificatePem, TestTime.Now),
+            StringComparison.Ordinal
+        );
         Assert.Contains("expired", Rejection(_ca.CertificatePem, TestTime.Now.AddDays(2)), StringComparison.Ordinal);
         Assert.Contains("not valid before", Rejection(_ca.CertificatePem, TestTime.Now.AddDays(-2)), StringComparison.Ordinal);
     }
@@ -243,7 +288,13 @@ public class ClusterCaTests
     public void IssuedCertificate_OpenSsl_VerifiesIt()
     {
         ClusterCa ca = ClusterCa.Create(Issuer, DateTimeOffset.UtcNow);
-        NodeCredentials credentials = ca.IssueCredentials("node1", NodeRole.Manager, "cluster1", TimeSpan.FromDays(90), DateTimeOffset.UtcNow);
+        NodeCredentials credentials = ca.IssueCredentials(
+            "node1",
+            NodeRole.Manager,
+            "cluster1",
+            TimeSpan.FromDays(90),
+            DateTimeOffset.UtcNow
+        );
         string directory = Directory.CreateTempSubdirectory("swarm-security-").FullName;
         try
         {
@@ -258,9 +309,12 @@ public class ClusterCaTests
 
             string subject = OpenSsl($"x509 -in {directory}/node.pem -noout -subject -nameopt sep_comma_plus");
             Assert.Contains("subject=O=cluster1,OU=swarm-manager,CN=node1", subject, StringComparison.Ordinal);
-            Assert.Equal(
-                OpenSsl($"x509 -in {directory}/node.pem -noout -pubkey"), OpenSsl($"pkey -in {directory}/node.key -pubout"));
-            Assert.Contains("OK", OpenSsl($"req -verify -noout -in {Write(directory, Issuer.CreateRequest().CertificatePem)}"), StringComparison.Ordinal);
+            Assert.Equal(OpenSsl($"x509 -in {directory}/node.pem -noout -pubkey"), OpenSsl($"pkey -in {directory}/node.key -pubout"));
+            Assert.Contains(
+                "OK",
+                OpenSsl($"req -verify -noout -in {Write(directory, Issuer.CreateRequest().CertificatePem)}"),
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -276,11 +330,9 @@ public class ClusterCaTests
 
     private static string OpenSsl(string arguments)
     {
-        using Process process = Process.Start(new ProcessStartInfo("openssl", arguments)
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        using Process process = Process.Start(
+            new ProcessStartInfo("openssl", arguments) { RedirectStandardOutput = true, RedirectStandardError = true }
+        )!;
         string output = process.StandardOutput.ReadToEnd();
         string errors = process.StandardError.ReadToEnd();
         process.WaitForExit();

@@ -64,7 +64,12 @@ public class RootRotationTests
         var request = new CertificateRequest(subject.SubjectName, subject.PublicKey, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         using X509Certificate2 cross = request.Create(
-            issuer.SubjectName, X509SignatureGenerator.CreateForECDsa(key), TestTime.Now.AddHours(-1), TestTime.Now.AddDays(1), [7]);
+            issuer.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(key),
+            TestTime.Now.AddHours(-1),
+            TestTime.Now.AddDays(1),
+            [7]
+        );
         return ByteString.CopyFromUtf8(cross.ExportCertificatePem() + "\n");
     }
 

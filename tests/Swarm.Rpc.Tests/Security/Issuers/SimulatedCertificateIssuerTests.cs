@@ -23,12 +23,18 @@ public class SimulatedCertificateIssuerTests
         ClusterCa foreign = ClusterCa.Create(issuer, Now);
         ByteString certificate = ca.IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), Now).Pair.CertificatePem;
         issuer.Verify(certificate, ca.CertificatePem, Now);
-        Assert.All([(foreign, 0), (ca, 2), (ca, -2)], bad => Assert.Equal(SwarmErrorCode.Unauthenticated, Assert.Throws<SwarmException>(
-            () => issuer.Verify(certificate, bad.Item1.CertificatePem, Now.AddDays(bad.Item2))).Code));
+        Assert.All([(foreign, 0), (ca, 2), (ca, -2)], bad =>
+            Assert.Equal(
+                SwarmErrorCode.Unauthenticated,
+                Assert.Throws<SwarmException>(() => issuer.Verify(certificate, bad.Item1.CertificatePem, Now.AddDays(bad.Item2))).Code
+            )
+        );
         Assert.Throws<SwarmException>(() => issuer.CheckRequest(ByteString.CopyFromUtf8("nonsense")));
         Assert.Throws<SwarmException>(() => new ClusterCa(issuer, new CertificateKeyPair(ca.CertificatePem, foreign.KeyPem)));
     }
 
-    private static NodeCredentials Make(ulong seed) => ClusterCa.Create(new SimulatedCertificateIssuer(new SeededRandom(seed)), Now)
-        .IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), Now);
+    private static NodeCredentials Make(ulong seed) =>
+        ClusterCa
+            .Create(new SimulatedCertificateIssuer(new SeededRandom(seed)), Now)
+            .IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), Now);
 }

@@ -36,7 +36,8 @@ public class JoinMachineTests
         Assert.IsType<JoinStep.Pause>(machine.Next(Status(State.Issued, other, Issue(other, "n1")), Now));
         machine.Next(new JoinOutcome.PauseOver(), Now);
         var done = Assert.IsType<JoinStep.Done>(
-            machine.Next(Status(State.Issued, request.Request.Csr, Issue(request.Request.Csr, "n1")), Now));
+            machine.Next(Status(State.Issued, request.Request.Csr, Issue(request.Request.Csr, "n1")), Now)
+        );
         Assert.Equal(("n1", "c1", NodeRole.Worker), (done.Credentials.NodeId, done.Credentials.Organization, done.Credentials.Role));
     }
 
@@ -135,8 +136,10 @@ public class JoinMachineTests
     [Theory]
     [InlineData(0, 5)]
     [InlineData(5, 0)]
-    public void Validate_BadOptions_AreRejected(int tries, int timeout) => Assert.Throws<ArgumentException>(() =>
-        new JoinMachine(_issuer, new JoinOptions { MaxTries = tries, CallTimeout = TimeSpan.FromSeconds(timeout) }));
+    public void Validate_BadOptions_AreRejected(int tries, int timeout) =>
+        Assert.Throws<ArgumentException>(() =>
+            new JoinMachine(_issuer, new JoinOptions { MaxTries = tries, CallTimeout = TimeSpan.FromSeconds(timeout) })
+        );
 
     private (JoinMachine Machine, ByteString Csr) Polling(JoinOptions options)
     {
@@ -150,10 +153,12 @@ public class JoinMachineTests
     private ByteString Issue(ByteString csr, string nodeId) =>
         _ca.IssueNodeCertificate(csr, nodeId, NodeRole.Worker, "c1", TimeSpan.FromDays(1), Now);
 
-    private static JoinOutcome.StatusReceived Status(State state, ByteString csr, ByteString? certificate, string err = "") => new(
-        new NodeCertificateStatusResponse
-        {
-            Status = new IssuanceStatus { State = state, Err = err },
-            Certificate = new Certificate { Csr = csr, Certificate_ = certificate ?? ByteString.Empty },
-        });
+    private static JoinOutcome.StatusReceived Status(State state, ByteString csr, ByteString? certificate, string err = "") =>
+        new(
+            new NodeCertificateStatusResponse
+            {
+                Status = new IssuanceStatus { State = state, Err = err },
+                Certificate = new Certificate { Csr = csr, Certificate_ = certificate ?? ByteString.Empty },
+            }
+        );
 }

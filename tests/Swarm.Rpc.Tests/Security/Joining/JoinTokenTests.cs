@@ -20,11 +20,14 @@ public class JoinTokenTests
     }
 
     [Fact]
-    public void Create_AnySecret_ParsesBackAndMatchesItsRootOnly() => Gen.Byte.Array[16].Sample(secret =>
-    {
-        JoinToken token = JoinToken.Parse(" " + JoinToken.Create(Root, secret).Text + "\n");
-        return token.Text.Length == 9 + 50 + 1 + 25 && token.Matches(Root) && !token.Matches(ByteString.CopyFromUtf8("other"));
-    });
+    public void Create_AnySecret_ParsesBackAndMatchesItsRootOnly() =>
+        Gen
+            .Byte.Array[16]
+            .Sample(secret =>
+            {
+                JoinToken token = JoinToken.Parse(" " + JoinToken.Create(Root, secret).Text + "\n");
+                return token.Text.Length == 9 + 50 + 1 + 25 && token.Matches(Root) && !token.Matches(ByteString.CopyFromUtf8("other"));
+            });
 
     [Theory]
     [InlineData(null, "the join token is missing")]
@@ -88,7 +91,8 @@ public class JoinTokenTests
     }
 
     [Fact]
-    public void ToString_HidesTheSecret() => Assert.DoesNotContain(Golden[^25..], JoinToken.Parse(Golden).ToString(), StringComparison.Ordinal);
+    public void ToString_HidesTheSecret() =>
+        Assert.DoesNotContain(Golden[^25..], JoinToken.Parse(Golden).ToString(), StringComparison.Ordinal);
 
     [Fact]
     public void TextEquals_EmptyOrDifferent_IsFalse()

@@ -39,8 +39,13 @@ public class NodeEnrollerTests
         Listen();
         _service.FailsOnce = fails;
         var transport = new CountingTransport(_net.ClientHost);
-        Task<NodeCredentials> join = _net.Run(() => new NodeEnroller(transport, _net.Issuer, _net.Clock)
-            .JoinAsync(() => TestNetwork.Address, new JoinOptions { Token = _token }, CancellationToken.None));
+        Task<NodeCredentials> join = _net.Run(() =>
+            new NodeEnroller(transport, _net.Issuer, _net.Clock).JoinAsync(
+                () => TestNetwork.Address,
+                new JoinOptions { Token = _token },
+                CancellationToken.None
+            )
+        );
         _net.Advance(TimeSpan.FromSeconds(2));
 
         Assert.True(join.IsCompletedSuccessfully);
@@ -80,7 +85,11 @@ public class NodeEnrollerTests
     public void Join_ManagerIsStillJoining_IsRetried()
     {
         IAsyncDisposable joining = _net.ServerHost.Listen(
-            TestNetwork.Address, [CA.BindService(_service)], _net.Credentials, _net.ServerMailbox);
+            TestNetwork.Address,
+            [CA.BindService(_service)],
+            _net.Credentials,
+            _net.ServerMailbox
+        );
         Task<NodeCredentials> join = _net.Run(() => JoinAsync(_token));
         Assert.False(join.IsCompleted);
         Assert.True(joining.DisposeAsync().AsTask().IsCompletedSuccessfully);
@@ -99,7 +108,11 @@ public class NodeEnrollerTests
             _net.Advance(TimeSpan.FromSeconds(2));
         }
 
-        Assert.Contains("nothing listens there", Assert.Throws<SwarmException>(() => join.GetAwaiter().GetResult()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "nothing listens there",
+            Assert.Throws<SwarmException>(() => join.GetAwaiter().GetResult()).Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -107,8 +120,11 @@ public class NodeEnrollerTests
     {
         Listen();
         var current = new NodeCredentialsSource(_net.Issue("w1", NodeRole.Worker));
-        NodeCredentials renewed = _net.Run(() => Enroller().RenewAsync(
-            () => TestNetwork.Address, current, new JoinOptions(), CancellationToken.None)).GetAwaiter().GetResult();
+        NodeCredentials renewed = _net.Run(() =>
+                Enroller().RenewAsync(() => TestNetwork.Address, current, new JoinOptions(), CancellationToken.None)
+            )
+            .GetAwaiter()
+            .GetResult();
         Assert.Equal("w1", renewed.NodeId);
         Assert.NotEqual(current.Current!.Pair.KeyPem, renewed.Pair.KeyPem);
         Assert.Equal([CallerRole.Worker], _service.Callers.Distinct());
@@ -118,15 +134,21 @@ public class NodeEnrollerTests
     public void Join_GivenUp_IsCancelled()
     {
         using var cancel = new CancellationTokenSource();
-        Task<NodeCredentials> join = _net.Run(() => Enroller().JoinAsync(
-            () => TestNetwork.Address, new JoinOptions { Token = _token }, cancel.Token));
+        Task<NodeCredentials> join = _net.Run(() =>
+            Enroller().JoinAsync(() => TestNetwork.Address, new JoinOptions { Token = _token }, cancel.Token)
+        );
         cancel.Cancel();
         _net.Drain();
         Assert.True(join.IsCanceled);
     }
 
-    private void Listen() => _net.ServerHost.Listen(
-        TestNetwork.Address, [CA.BindService(_service), NodeCA.BindService(new SmallNodeCa(_service))], _net.Credentials, _net.ServerMailbox);
+    private void Listen() =>
+        _net.ServerHost.Listen(
+            TestNetwork.Address,
+            [CA.BindService(_service), NodeCA.BindService(new SmallNodeCa(_service))],
+            _net.Credentials,
+            _net.ServerMailbox
+        );
 
     private NodeEnroller Enroller() => new(_net.ClientHost, _net.Issuer, _net.Clock);
 
@@ -152,8 +174,10 @@ public class NodeEnrollerTests
 
         public bool FailsOnce { get; set; }
 
-        public override Task<GetRootCACertificateResponse> GetRootCACertificate(GetRootCACertificateRequest request, ServerCallContext context) =>
-            Task.FromResult(new GetRootCACertificateResponse { Certificate = net.Ca.CertificatePem });
+        public override Task<GetRootCACertificateResponse> GetRootCACertificate(
+            GetRootCACertificateRequest request,
+            ServerCallContext context
+        ) => Task.FromResult(new GetRootCACertificateResponse { Certificate = net.Ca.CertificatePem });
 
         public IssueNodeCertificateResponse Issue(IssueNodeCertificateRequest request, ICallerIdentity caller)
         {
@@ -164,28 +188,45 @@ public class NodeEnrollerTests
             }
 
             Callers.Add(caller.Role);
-            string id = caller.Role != CallerRole.None ? caller.NodeId
+            string id =
+                caller.Role != CallerRole.None ? caller.NodeId
                 : JoinToken.FixedTimeEquals(token.Text, request.Token) ? "new-node"
                 : throw new SwarmException(SwarmErrorCode.InvalidArgument, "A valid join token is necessary to join this cluster");
             ByteString certificate = net.Ca.IssueNodeCertificate(
-                request.Csr, id, NodeRole.Worker, "c1", TimeSpan.FromDays(1), net.Clock.GetUtcNow());
-            _issued[id] = new Certificate { Csr = request.Csr, Certificate_ = certificate, Cn = id };
+                request.Csr,
+                id,
+                NodeRole.Worker,
+                "c1",
+                TimeSpan.FromDays(1),
+                net.Clock.GetUtcNow()
+            );
+            _issued[id] = new Certificate
+            {
+                Csr = request.Csr,
+                Certificate_ = certificate,
+                Cn = id,
+            };
             return new IssueNodeCertificateResponse { NodeId = id };
         }
 
-        public NodeCertificateStatusResponse Status(string id) => new()
-        {
-            Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued },
-            Certificate = _issued[id],
-        };
+        public NodeCertificateStatusResponse Status(string id) =>
+            new()
+            {
+                Status = new IssuanceStatus { State = IssuanceStatus.Types.State.Issued },
+                Certificate = _issued[id],
+            };
     }
 
     private sealed class SmallNodeCa(SmallCa ca) : NodeCA.NodeCABase
     {
-        public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(IssueNodeCertificateRequest request, ServerCallContext context) =>
-            Task.FromResult(ca.Issue(request, context.GetCaller()));
+        public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(
+            IssueNodeCertificateRequest request,
+            ServerCallContext context
+        ) => Task.FromResult(ca.Issue(request, context.GetCaller()));
 
-        public override Task<NodeCertificateStatusResponse> NodeCertificateStatus(NodeCertificateStatusRequest request, ServerCallContext context) =>
-            Task.FromResult(ca.Status(request.NodeId));
+        public override Task<NodeCertificateStatusResponse> NodeCertificateStatus(
+            NodeCertificateStatusRequest request,
+            ServerCallContext context
+        ) => Task.FromResult(ca.Status(request.NodeId));
     }
 }

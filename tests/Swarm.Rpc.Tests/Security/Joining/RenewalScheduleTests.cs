@@ -7,19 +7,27 @@ namespace Swarm.Security.Tests;
 public class RenewalScheduleTests
 {
     [Fact]
-    public void Next_AnyLife_IsWithinFiftyAndEightyPercent() => Gen.Select(Gen.ULong, Gen.Long[3600, 864_000_00]).Sample((seed, seconds) =>
-    {
-        DateTimeOffset end = TestTime.Now.AddSeconds(seconds);
-        double part = (RenewalSchedule.Next(TestTime.Now, end, new SeededRandom(seed)) - TestTime.Now) / (end - TestTime.Now);
-        return part is >= 0.5 and <= 0.8;
-    });
+    public void Next_AnyLife_IsWithinFiftyAndEightyPercent() =>
+        Gen.Select(Gen.ULong, Gen.Long[3600, 864_000_00])
+            .Sample(
+                (seed, seconds) =>
+                {
+                    DateTimeOffset end = TestTime.Now.AddSeconds(seconds);
+                    double part = (RenewalSchedule.Next(TestTime.Now, end, new SeededRandom(seed)) - TestTime.Now) / (end - TestTime.Now);
+                    return part is >= 0.5 and <= 0.8;
+                }
+            );
 
     [Fact]
     public void Next_ManyNodes_AreSpread()
     {
         var random = new SeededRandom(1);
-        double[] parts = [.. Enumerable.Range(0, 1000).Select(_ =>
-            (RenewalSchedule.Next(TestTime.Now, TestTime.Now.AddDays(90), random) - TestTime.Now) / TimeSpan.FromDays(90))];
+        double[] parts =
+        [
+            .. Enumerable
+                .Range(0, 1000)
+                .Select(_ => (RenewalSchedule.Next(TestTime.Now, TestTime.Now.AddDays(90), random) - TestTime.Now) / TimeSpan.FromDays(90)),
+        ];
         Assert.True(parts.Min() < 0.51 && parts.Max() > 0.79);
     }
 

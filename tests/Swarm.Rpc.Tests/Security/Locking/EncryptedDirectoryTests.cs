@@ -14,7 +14,8 @@ public sealed class EncryptedDirectoryTests : IDisposable
     private readonly CertificateDirectory _directory;
     private readonly Turning _protector = new();
 
-    public EncryptedDirectoryTests() => _directory = new CertificateDirectory(Path.Combine(_root, "certificates"), Issuer) { Protector = _protector };
+    public EncryptedDirectoryTests() =>
+        _directory = new CertificateDirectory(Path.Combine(_root, "certificates"), Issuer) { Protector = _protector };
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
@@ -27,7 +28,9 @@ public sealed class EncryptedDirectoryTests : IDisposable
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, _ca.KeyPem));
 
         Assert.True(_directory.IsKeyEncrypted);
-        Assert.DoesNotContain(Directory.GetFiles(_directory.Path), static f => File.ReadAllText(f).Contains("PRIVATE KEY", StringComparison.Ordinal));
+        Assert.DoesNotContain(Directory.GetFiles(_directory.Path), static f =>
+            File.ReadAllText(f).Contains("PRIVATE KEY", StringComparison.Ordinal)
+        );
         Assert.Equal(saved.Pair.KeyPem, _directory.Load()!.Pair.KeyPem);
         Assert.Equal(_ca.KeyPem, _directory.LoadRoot()!.KeyPem);
     }
@@ -48,7 +51,10 @@ public sealed class EncryptedDirectoryTests : IDisposable
             File.WriteAllText(KeyFile + ".new", saved.Pair.KeyPem.ToStringUtf8());
             _directory.Reprotect();
             Assert.Equal(on, _directory.IsKeyEncrypted);
-            Assert.Equal(on, !Directory.GetFiles(_directory.Path).Any(static f => File.ReadAllText(f).Contains("PRIVATE KEY", StringComparison.Ordinal)));
+            Assert.Equal(
+                on,
+                !Directory.GetFiles(_directory.Path).Any(static f => File.ReadAllText(f).Contains("PRIVATE KEY", StringComparison.Ordinal))
+            );
             Assert.Equal(saved.Pair.KeyPem, _directory.Load()!.Pair.KeyPem);
             Assert.Equal(_ca.KeyPem, _directory.LoadRoot()!.KeyPem);
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(KeyFile));
@@ -83,14 +89,18 @@ public sealed class EncryptedDirectoryTests : IDisposable
         _protector.IsOn = true;
         _directory.Save(Credentials("old"));
         NodeCredentials renewed = Credentials("new");
-        File.WriteAllBytes(Path.Combine(_directory.Path, CertificateDirectory.CertificateFile + ".new"), renewed.Pair.CertificatePem.ToByteArray());
+        File.WriteAllBytes(
+            Path.Combine(_directory.Path, CertificateDirectory.CertificateFile + ".new"),
+            renewed.Pair.CertificatePem.ToByteArray()
+        );
         File.WriteAllBytes(KeyFile, _protector.Protect(renewed.Pair.KeyPem).ToByteArray());
         Assert.Equal("new", _directory.Load()!.NodeId);
     }
 
     private string KeyFile => Path.Combine(_directory.Path, CertificateDirectory.KeyFile);
 
-    private NodeCredentials Credentials(string id = "n1") => _ca.IssueCredentials(id, NodeRole.Manager, "c1", TimeSpan.FromDays(90), TestTime.Now);
+    private NodeCredentials Credentials(string id = "n1") =>
+        _ca.IssueCredentials(id, NodeRole.Manager, "c1", TimeSpan.FromDays(90), TestTime.Now);
 
     // Not a real cipher. These tests check only how the directory uses a protector.
     private sealed class Turning : IKeyProtector

@@ -52,5 +52,9 @@ public sealed class UnlockKeyTests
     [InlineData(31)]
     [InlineData(33)]
     public void FromBytes_OfAnotherNumber_IsRejected(int bytes) =>
-        Assert.Contains("32 bytes", Assert.Throws<SwarmException>(() => UnlockKey.FromBytes(new byte[bytes])).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "32 bytes",
+            Assert.Throws<SwarmException>(() => UnlockKey.FromBytes(new byte[bytes])).Message,
+            StringComparison.Ordinal
+        );
 }

@@ -24,13 +24,17 @@ public class SecretsTests
         Assert.Equal(
             ["/run/of-the-node/taskid/0:/run/secrets/key:ro", "/run/of-the-node/taskid/1:/etc/own:ro"],
             plan.Create.HostConfig.Binds
-                ?? [.. plan.Create.HostConfig.Mounts.Select(static m => $"{m.Source}:{m.Target}:{(m.ReadOnly == true ? "ro" : "")}")]);
+                ?? [.. plan.Create.HostConfig.Mounts.Select(static m => $"{m.Source}:{m.Target}:{(m.ReadOnly == true ? "ro" : "")}")]
+        );
     }
 
     [Fact]
     public void Plan_EngineOnAnotherHost_IsRejected() =>
         Assert.Contains(
-            "the engine is on another host", Tasks.Rejection(WithFiles("a", "b"), directory: null).Message, StringComparison.Ordinal);
+            "the engine is on another host",
+            Tasks.Rejection(WithFiles("a", "b"), directory: null).Message,
+            StringComparison.Ordinal
+        );
 
     [Theory]
     [InlineData("x", "/run/secrets/x")]
@@ -51,8 +55,23 @@ public class SecretsTests
 
     [Fact]
     public void Plan_SecretThatHasNotArrived_IsTriedAgain() =>
-        Assert.Equal(TaskControllerErrorKind.Temporary, Tasks.Rejection(Tasks.Of(static s => s.Secrets.Add(
-            new SecretReference { SecretId = "none", SecretName = "s", File = new FileTarget { Name = "x" } }))).Kind);
+        Assert.Equal(
+            TaskControllerErrorKind.Temporary,
+            Tasks
+                .Rejection(
+                    Tasks.Of(static s =>
+                        s.Secrets.Add(
+                            new SecretReference
+                            {
+                                SecretId = "none",
+                                SecretName = "s",
+                                File = new FileTarget { Name = "x" },
+                            }
+                        )
+                    )
+                )
+                .Kind
+        );
 
     [Fact]
     public void Plan_TemplatedConfig_SeesTheTaskAndKeepsOtherBytes()
@@ -62,7 +81,9 @@ public class SecretsTests
         task.Spec.Container.Env.Add("A=é");
         task.ServiceAnnotations.Labels["tier"] = "Ω";
         ContainerPlan plan = Tasks.Plan(
-            task, dependencies: new Tasks.Dependencies { Templating = "golang", Data = ByteString.CopyFrom(data) });
+            task,
+            dependencies: new Tasks.Dependencies { Templating = "golang", Data = ByteString.CopyFrom(data) }
+        );
         Assert.Equal([0xff, .. "3 é Ω"u8, 0xfe], plan.Files[1].Data.ToByteArray());
     }
 
@@ -72,7 +93,10 @@ public class SecretsTests
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
         try
         {
-            DependencyFile[] files = [new(Path.Combine(root, "t1", "0"), "/x", ByteString.CopyFromUtf8("one"), 0, 0, UnixFileMode.UserRead)];
+            DependencyFile[] files =
+            [
+                new(Path.Combine(root, "t1", "0"), "/x", ByteString.CopyFromUtf8("one"), 0, 0, UnixFileMode.UserRead),
+            ];
             SecretsFiles.Write(root, "t1", files);
             SecretsFiles.Write(root, "t1", files);
             SecretsFiles.Write(root, "t2", [new(Path.Combine(root, "t2", "0"), "/x", ByteString.Empty, 0, 0, UnixFileMode.UserRead)]);
@@ -102,8 +126,9 @@ public class SecretsTests
         try
         {
             File.SetUnixFileMode(root, (UnixFileMode)0x1ff);
-            Assert.Throws<TaskControllerException>(() => SecretsFiles.Write(
-                root, "t", [new(Path.Combine(root, "t", "0"), "/x", ByteString.Empty, 0, 0, UnixFileMode.UserRead)]));
+            Assert.Throws<TaskControllerException>(() =>
+                SecretsFiles.Write(root, "t", [new(Path.Combine(root, "t", "0"), "/x", ByteString.Empty, 0, 0, UnixFileMode.UserRead)])
+            );
             Assert.Empty(Directory.GetFileSystemEntries(root));
         }
         finally
@@ -118,12 +143,16 @@ public class SecretsTests
         string root = Path.Combine(Path.GetTempPath(), "swarm-" + Path.GetRandomFileName());
         try
         {
-            TaskControllerException error = Assert.Throws<TaskControllerException>(() => SecretsFiles.Write(
-                root, "t",
-                [
-                    new(Path.Combine(root, "t", "0"), "/x", ByteString.CopyFromUtf8("one"), 0, 0, UnixFileMode.UserRead),
-                    new(Path.Combine(root, "t", "0"), "/y", ByteString.Empty, 0, 0, UnixFileMode.UserRead),
-                ]));
+            TaskControllerException error = Assert.Throws<TaskControllerException>(() =>
+                SecretsFiles.Write(
+                    root,
+                    "t",
+                    [
+                        new(Path.Combine(root, "t", "0"), "/x", ByteString.CopyFromUtf8("one"), 0, 0, UnixFileMode.UserRead),
+                        new(Path.Combine(root, "t", "0"), "/y", ByteString.Empty, 0, 0, UnixFileMode.UserRead),
+                    ]
+                )
+            );
             Assert.StartsWith($"cannot write the secrets and configs of task t to {root}: ", error.Message, StringComparison.Ordinal);
             Assert.Empty(Directory.GetFileSystemEntries(root));
         }
@@ -139,9 +168,19 @@ public class SecretsTests
         string file = Path.GetTempFileName();
         try
         {
-            Assert.Contains("cannot write the secrets and configs", Assert.Throws<TaskControllerException>(() => SecretsFiles.Write(
-                Path.Combine(file, "root"), "t",
-                [new("/x", "/x", ByteString.Empty, 0, 0, UnixFileMode.UserRead)])).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "cannot write the secrets and configs",
+                Assert
+                    .Throws<TaskControllerException>(() =>
+                        SecretsFiles.Write(
+                            Path.Combine(file, "root"),
+                            "t",
+                            [new("/x", "/x", ByteString.Empty, 0, 0, UnixFileMode.UserRead)]
+                        )
+                    )
+                    .Message,
+                StringComparison.Ordinal
+            );
         }
         finally
         {
@@ -159,12 +198,30 @@ public class SecretsTests
         }
     }
 
-    private static ClusterTask WithFiles(string secret, string config) => Tasks.Of(s =>
-    {
-        s.Secrets.Add(new SecretReference
+    private static ClusterTask WithFiles(string secret, string config) =>
+        Tasks.Of(s =>
         {
-            SecretId = "sid", SecretName = "s", File = new FileTarget { Name = secret, Uid = "7", Gid = "8", Mode = 0x100 },
+            s.Secrets.Add(
+                new SecretReference
+                {
+                    SecretId = "sid",
+                    SecretName = "s",
+                    File = new FileTarget
+                    {
+                        Name = secret,
+                        Uid = "7",
+                        Gid = "8",
+                        Mode = 0x100,
+                    },
+                }
+            );
+            s.Configs.Add(
+                new ConfigReference
+                {
+                    ConfigId = "cid",
+                    ConfigName = "c",
+                    File = new FileTarget { Name = config, Mode = 0x124 },
+                }
+            );
         });
-        s.Configs.Add(new ConfigReference { ConfigId = "cid", ConfigName = "c", File = new FileTarget { Name = config, Mode = 0x124 } });
-    });
 }

@@ -6,7 +6,10 @@ namespace Swarm.Runtime.Testing.Tests;
 
 /// <summary>Controls one task of the model, with the executor's fault.</summary>
 internal sealed class ModelController(ModelExecutor executor, ModelItem item, ITaskDependencies dependencies)
-    : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource
+    : ITaskController,
+        ITaskLogSource,
+        IContainerStatusSource,
+        IPortStatusSource
 {
     private bool _closed;
 
@@ -30,7 +33,8 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
         if (item.Work.CannotBePrepared)
         {
             throw Error(
-                executor.Has(Fault.ReportsFatalErrorAsTemporary) ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal);
+                executor.Has(Fault.ReportsFatalErrorAsTemporary) ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal
+            );
         }
 
         if (item.Work.SecretId is { } secret && dependencies.GetSecret(secret) is null)
@@ -152,17 +156,26 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
     public IAsyncEnumerable<TaskLogLine> ReadLogsAsync(LogSubscriptionOptions options, CancellationToken cancellationToken = default) =>
         ModelLogs.ReadAsync(executor, item, Crashed, options, cancellationToken);
 
-    public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) => Task.FromResult(
-        item.Starts > 0 || executor.Has(Fault.ReportsStatusBeforeStart) ? new ContainerStatus { ExitCode = item.ExitCode } : null);
+    public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult(
+            item.Starts > 0 || executor.Has(Fault.ReportsStatusBeforeStart) ? new ContainerStatus { ExitCode = item.ExitCode } : null
+        );
 
     public Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
     {
         bool hides = executor.Has(Fault.OmitsPorts) || (executor.Has(Fault.LosesPortsAfterCrash) && Crashed);
         int? port = executor.Has(Fault.ReportsWrongPorts) ? 1 : item.Work.Port;
-        return Task.FromResult(port is not { } number || hides ? null : new PortStatus
-        {
-            Ports = { new PortConfig { TargetPort = (uint)number, PublishedPort = (uint)number } },
-        });
+        return Task.FromResult(
+            port is not { } number || hides
+                ? null
+                : new PortStatus
+                {
+                    Ports =
+                    {
+                        new PortConfig { TargetPort = (uint)number, PublishedPort = (uint)number },
+                    },
+                }
+        );
     }
 
     public ValueTask DisposeAsync()

@@ -63,9 +63,10 @@ internal sealed class ModelExecutor(SortedDictionary<string, ModelItem> world, F
         return Task.CompletedTask;
     }
 
-    private static NodeDescription Describe() => new()
-    {
-        Resources = new Resources { NanoCpus = 1, MemoryBytes = 1 },
-        Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe("model") } },
-    };
+    private static NodeDescription Describe() =>
+        new()
+        {
+            Resources = new Resources { NanoCpus = 1, MemoryBytes = 1 },
+            Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe("model") } },
+        };
 }

@@ -28,8 +28,11 @@ internal sealed class ModelItem(ConformanceWork work)
     {
         Starts++;
         Running++;
-        foreach ((LogStream stream, string line) in
-            work.OutputLines.Select(l => (LogStream.Stdout, l)).Concat(work.ErrorLines.Select(l => (LogStream.Stderr, l))))
+        foreach (
+            (LogStream stream, string line) in work
+                .OutputLines.Select(l => (LogStream.Stdout, l))
+                .Concat(work.ErrorLines.Select(l => (LogStream.Stderr, l)))
+        )
         {
             Lines.Add(new TaskLogLine(time.GetUtcNow(), stream, System.Text.Encoding.UTF8.GetBytes(line)));
         }

@@ -9,8 +9,12 @@ namespace Swarm.Runtime.Testing.Tests;
 internal static class ModelLogs
 {
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
-        ModelExecutor executor, ModelItem item, bool crashed, LogSubscriptionOptions options,
-        [EnumeratorCancellation] CancellationToken cancellationToken)
+        ModelExecutor executor,
+        ModelItem item,
+        bool crashed,
+        LogSubscriptionOptions options,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         await Task.Yield();
         if (options.Follow && item.Starts > 0 && !executor.Has(Fault.FollowEndsEarly))

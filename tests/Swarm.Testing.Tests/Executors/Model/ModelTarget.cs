@@ -11,14 +11,13 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Co
     private int _epoch;
 
     // This fault is only visible if the work ends with the agent.
-    public ConformanceFeatures Features =>
-        fault == Fault.ReportsLostWorkAsSuccess ? features & ~ConformanceFeatures.Adoption : features;
+    public ConformanceFeatures Features => fault == Fault.ReportsLostWorkAsSuccess ? features & ~ConformanceFeatures.Adoption : features;
 
     // With fewer features, the fault can be correct behaviour.
-    public TimeSpan Timeout => TimeSpan.FromSeconds(fault == Fault.None || features != ConformanceFeatures.All ? TestLimits.HangSeconds : 1);
+    public TimeSpan Timeout =>
+        TimeSpan.FromSeconds(fault == Fault.None || features != ConformanceFeatures.All ? TestLimits.HangSeconds : 1);
 
-    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) =>
-        new(new ModelExecutor(_world, fault, ++_epoch));
+    public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ModelExecutor(_world, fault, ++_epoch));
 
     public ValueTask DetachAsync(IExecutor executor, CancellationToken cancellationToken)
     {

@@ -45,16 +45,27 @@ public sealed class LinearizabilityCheckerTests
 
     [Fact]
     public void Check_SmallHistories_AgreesWithEveryPermutation() =>
-        Gen.Select(Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 12], Gen.Int[1, 6]).List[1, 6].Sample(
-            raw =>
-            {
-                var history = raw.Select((o, i) => new Op(
-                    i, o.Item4 * 2, o.Item5 == 6 ? long.MaxValue : ((o.Item4 + o.Item5) * 2) + 1,
-                    new RegisterInput("k", (RegisterAction)o.Item1, o.Item2, o.Item3), o.Item3 % 2)).ToArray();
-                var found = LinearizabilityChecker.Check(new RegisterModel(), history).Verdict == LinearizabilityVerdict.Linearizable;
-                return found == BruteForce(history, 0, 0);
-            },
-            iter: 5000);
+        Gen.Select(Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 12], Gen.Int[1, 6])
+            .List[1, 6]
+            .Sample(
+                raw =>
+                {
+                    var history = raw.Select(
+                            (o, i) =>
+                                new Op(
+                                    i,
+                                    o.Item4 * 2,
+                                    o.Item5 == 6 ? long.MaxValue : ((o.Item4 + o.Item5) * 2) + 1,
+                                    new RegisterInput("k", (RegisterAction)o.Item1, o.Item2, o.Item3),
+                                    o.Item3 % 2
+                                )
+                        )
+                        .ToArray();
+                    var found = LinearizabilityChecker.Check(new RegisterModel(), history).Verdict == LinearizabilityVerdict.Linearizable;
+                    return found == BruteForce(history, 0, 0);
+                },
+                iter: 5000
+            );
 
     [Fact]
     public void Check_RealObject_PassesAndMutationIsFound()
@@ -70,16 +81,23 @@ public sealed class LinearizabilityCheckerTests
     [Fact]
     public void Check_BoundReached_GivesUp()
     {
-        var result = LinearizabilityChecker.Check(new RegisterModel(), Parse("w1 1 2;r1 3 4"), new LinearizabilityOptions { MaxStates = 1 });
+        var result = LinearizabilityChecker.Check(
+            new RegisterModel(),
+            Parse("w1 1 2;r1 3 4"),
+            new LinearizabilityOptions { MaxStates = 1 }
+        );
         Assert.Equal(LinearizabilityVerdict.GaveUp, result.Verdict);
     }
 
     private static bool BruteForce(Op[] history, int placed, long state)
     {
         var left = Enumerable.Range(0, history.Length).Where(i => (placed & (1 << i)) == 0).ToArray();
-        return left.All(i => history[i].IsOutcomeUnknown) || left.Any(i =>
-            left.All(j => history[j].Return > history[i].Call)
-            && new RegisterModel().Step(state, history[i], out var next) && BruteForce(history, placed | (1 << i), next));
+        return left.All(i => history[i].IsOutcomeUnknown)
+            || left.Any(i =>
+                left.All(j => history[j].Return > history[i].Call)
+                && new RegisterModel().Step(state, history[i], out var next)
+                && BruteForce(history, placed | (1 << i), next)
+            );
     }
 
     // Each client is idle, has called an operation, or has an operation that took effect but has no response yet. A seed selects the next
@@ -116,16 +134,22 @@ public sealed class LinearizabilityCheckerTests
         return history;
     }
 
-    private static Op[] Parse(string text) => [.. text.Split(';', StringSplitOptions.RemoveEmptyEntries).Select((part, client) =>
-    {
-        var f = part.Split(' ');
-        var n = f[0][1..].Split('>', '=').Select(long.Parse).ToArray();
-        var input = f[0][0] switch
-        {
-            'r' => new RegisterInput("k", RegisterAction.Read),
-            'w' => new RegisterInput("k", RegisterAction.Write, n[0]),
-            _ => new RegisterInput("k", RegisterAction.CompareAndSet, n[1], n[0]),
-        };
-        return new Op(client, long.Parse(f[1]), f[2] == "?" ? long.MaxValue : long.Parse(f[2]), input, n[^1]);
-    })];
+    private static Op[] Parse(string text) =>
+        [
+            .. text.Split(';', StringSplitOptions.RemoveEmptyEntries)
+                .Select(
+                    (part, client) =>
+                    {
+                        var f = part.Split(' ');
+                        var n = f[0][1..].Split('>', '=').Select(long.Parse).ToArray();
+                        var input = f[0][0] switch
+                        {
+                            'r' => new RegisterInput("k", RegisterAction.Read),
+                            'w' => new RegisterInput("k", RegisterAction.Write, n[0]),
+                            _ => new RegisterInput("k", RegisterAction.CompareAndSet, n[1], n[0]),
+                        };
+                        return new Op(client, long.Parse(f[1]), f[2] == "?" ? long.MaxValue : long.Parse(f[2]), input, n[^1]);
+                    }
+                ),
+        ];
 }

@@ -14,7 +14,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     [InlineData("snapshot over newer log")]
     public void RandomRun_FindsTheBug(string bug)
     {
-        ulong from = Environment.GetEnvironmentVariable("SWARM_RAFT_SIM_BUG_FROM") is { } text ? ulong.Parse(text, CultureInfo.InvariantCulture) : 1;
+        ulong from = Environment.GetEnvironmentVariable("SWARM_RAFT_SIM_BUG_FROM") is { } text
+            ? ulong.Parse(text, CultureInfo.InvariantCulture)
+            : 1;
         for (ulong seed = from; seed < from + 5000; seed++)
         {
             try

@@ -6,15 +6,16 @@ namespace Swarm.Simulation.Tests.Raft;
 /// <summary>Known bugs of Raft implementations. Each bug is added to members without this bug.</summary>
 internal static class PlantedBugs
 {
-    internal static IRaftSimulationWrapper Make(string bug) => bug switch
-    {
-        "vote not persisted" => new VoteNotPersisted(),
-        "commit of an old term by counting" => new OldTermByCounting(),
-        "stale read under lease" => new StaleRead(),
-        "reused removed id" => new ReusedId(),
-        "snapshot over newer log" => new SnapshotOverNewerLog(),
-        _ => throw new ArgumentOutOfRangeException(nameof(bug), bug, "no such bug"),
-    };
+    internal static IRaftSimulationWrapper Make(string bug) =>
+        bug switch
+        {
+            "vote not persisted" => new VoteNotPersisted(),
+            "commit of an old term by counting" => new OldTermByCounting(),
+            "stale read under lease" => new StaleRead(),
+            "reused removed id" => new ReusedId(),
+            "snapshot over newer log" => new SnapshotOverNewerLog(),
+            _ => throw new ArgumentOutOfRangeException(nameof(bug), bug, "no such bug"),
+        };
 
     /// <summary>A member loses its vote when its process ends. So it can vote for another candidate in the same term.</summary>
     private sealed class VoteNotPersisted : IRaftSimulationWrapper
@@ -93,17 +94,30 @@ internal static class PlantedBugs
         /// <summary>Sends the new commit index to all members.</summary>
         public IReadOnlyList<RaftMessage> GetAdditionalMessages(ulong member, RaftMessage message)
         {
-            if (message.Type != MessageType.MsgAppResp || message.Reject || Of(member, message.Term) is not { } leader
-                || leader.Counted <= leader.ReportedCommit)
+            if (
+                message.Type != MessageType.MsgAppResp
+                || message.Reject
+                || Of(member, message.Term) is not { } leader
+                || leader.Counted <= leader.ReportedCommit
+            )
             {
                 return [];
             }
 
             leader.ReportedCommit = leader.Counted;
-            return [.. leader.Matched.Where(m => m.Value > 0).Select(m => new RaftMessage
-            {
-                Type = MessageType.MsgHeartbeat, From = member, To = m.Key, Term = message.Term, Commit = Math.Min(leader.ReportedCommit, m.Value),
-            })];
+            return
+            [
+                .. leader
+                    .Matched.Where(m => m.Value > 0)
+                    .Select(m => new RaftMessage
+                    {
+                        Type = MessageType.MsgHeartbeat,
+                        From = member,
+                        To = m.Key,
+                        Term = message.Term,
+                        Commit = Math.Min(leader.ReportedCommit, m.Value),
+                    }),
+            ];
         }
 
         private LeaderState Of(ulong member, ulong term)
@@ -126,8 +140,10 @@ internal static class PlantedBugs
 
             // This number of other members, together with the leader, is a majority. The leader was elected with the entries of earlier
             // terms, so they are on its own disk.
-            internal ulong Counted => Own == ulong.MaxValue || Matched.Count == 0 ? 0
-                : Math.Min(Own - 1, Matched.Values.OrderDescending().ElementAt(((Matched.Count + 1) / 2) - 1));
+            internal ulong Counted =>
+                Own == ulong.MaxValue || Matched.Count == 0
+                    ? 0
+                    : Math.Min(Own - 1, Matched.Values.OrderDescending().ElementAt(((Matched.Count + 1) / 2) - 1));
 
             /// <summary>The first entry of the leader's own term.</summary>
             internal ulong Own { get; set; } = ulong.MaxValue;
@@ -149,10 +165,9 @@ internal static class PlantedBugs
     /// <summary>A member starts only from its snapshot, although its log contains later entries.</summary>
     private sealed class SnapshotOverNewerLog : IRaftSimulationWrapper
     {
-        public RaftInitialState Recovered(ulong member, RaftInitialState state) => state.Snapshot.Index == 0 ? state : new RaftInitialState
-        {
-            HardState = state.HardState with { Commit = state.Snapshot.Index },
-            Snapshot = state.Snapshot,
-        };
+        public RaftInitialState Recovered(ulong member, RaftInitialState state) =>
+            state.Snapshot.Index == 0
+                ? state
+                : new RaftInitialState { HardState = state.HardState with { Commit = state.Snapshot.Index }, Snapshot = state.Snapshot };
     }
 }

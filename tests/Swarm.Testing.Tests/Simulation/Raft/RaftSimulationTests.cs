@@ -20,7 +20,12 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
     public void Seed_ThatFoundAFault_KeepsAllAcknowledgedWrites(ulong seed) => new RaftSimulation(WithLostDirectories(seed)).Run();
 
     private static RaftSimulationOptions WithLostDirectories(ulong seed) =>
-        new() { Seed = seed, LostDirectories = true, LostMajority = seed % 4 == 0 };
+        new()
+        {
+            Seed = seed,
+            LostDirectories = true,
+            LostMajority = seed % 4 == 0,
+        };
 
     private void Run(int seeds, Func<ulong, RaftSimulationOptions> create)
     {

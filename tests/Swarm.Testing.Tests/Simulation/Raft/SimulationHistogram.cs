@@ -31,7 +31,7 @@ internal static class SimulationHistogram
         {
             long[] sorted = [.. reports.Select(of).Order()];
             long At(int percent) => sorted[(sorted.Length - 1) * percent / 100];
-            text.AppendLine(CultureInfo.InvariantCulture, $"{name} {At(0),9} {At(10),9} {At(50),9} {At(90),9} {At(100),9}");
+            text.AppendLine(CultureInfo.InvariantCulture, $"{name} {At(0), 9} {At(10), 9} {At(50), 9} {At(90), 9} {At(100), 9}");
         }
     }
 

@@ -16,11 +16,17 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
         (bool ours, bool theirs) = (false, false);
         for (ulong seed = 1; seed <= 30 && !(ours && theirs && seed > 4); seed++)
         {
-            RaftSimulationReport report = new RaftSimulation(new RaftSimulationOptions
-            {
-                Seed = seed, Members = members, SwarmKitMembers = swarmKit, Faults = false,
-                Duration = TimeSpan.FromHours(1), ThinkTime = TimeSpan.FromSeconds(10),
-            }).Run();
+            RaftSimulationReport report = new RaftSimulation(
+                new RaftSimulationOptions
+                {
+                    Seed = seed,
+                    Members = members,
+                    SwarmKitMembers = swarmKit,
+                    Faults = false,
+                    Duration = TimeSpan.FromHours(1),
+                    ThinkTime = TimeSpan.FromSeconds(10),
+                }
+            ).Run();
             Assert.Equal(0, report.LeaderChanges);
             Assert.True(report.Acknowledged > 500, $"only {report.Acknowledged} operations had a response");
             Assert.Equal(swarmKit, report.SwarmKitMembers.Count);
@@ -42,10 +48,18 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
         {
             try
             {
-                reports.Add(new RaftSimulation(new RaftSimulationOptions
-                {
-                    Seed = seed, Members = members, SwarmKitMembers = swarmKit, Duration = TimeSpan.FromMinutes(6), ThinkTime = TimeSpan.FromSeconds(2),
-                }).Run());
+                reports.Add(
+                    new RaftSimulation(
+                        new RaftSimulationOptions
+                        {
+                            Seed = seed,
+                            Members = members,
+                            SwarmKitMembers = swarmKit,
+                            Duration = TimeSpan.FromMinutes(6),
+                            ThinkTime = TimeSpan.FromSeconds(2),
+                        }
+                    ).Run()
+                );
             }
             catch (RaftSimulationException e)
             {

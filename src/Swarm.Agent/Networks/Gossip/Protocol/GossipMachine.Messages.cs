@@ -20,8 +20,9 @@ internal sealed partial class GossipMachine
     /// <param name="now">The current time.</param>
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
-        Step(now, () => Guard(() => GossipReader.Read(
-            message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from)))));
+        Step(now, () =>
+            Guard(() => GossipReader.Read(message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from))))
+        );
     }
 
     /// <summary>Processes the message of a connection that another member opened.</summary>
@@ -32,34 +33,34 @@ internal sealed partial class GossipMachine
     {
         ReadOnlyMemory<byte>? response = null;
         Step(now, () => Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
-        {
-            switch (kind)
-            {
-                case MessageKind.Exchange:
-                    var received = ExchangeMessage.Read(content, _context.Options.MaxMembers);
-                    response = CreateExchange(received.IsJoin);
-                    Merge(received);
-                    break;
-                case MessageKind.Ping:
-                    if (_prober.OnPing(MessageBody.Read(content, out _)) is { } ack)
+                {
+                    switch (kind)
                     {
-                        response = ack;
-                    }
+                        case MessageKind.Exchange:
+                            var received = ExchangeMessage.Read(content, _context.Options.MaxMembers);
+                            response = CreateExchange(received.IsJoin);
+                            Merge(received);
+                            break;
+                        case MessageKind.Ping:
+                            if (_prober.OnPing(MessageBody.Read(content, out _)) is { } ack)
+                            {
+                                response = ack;
+                            }
 
-                    break;
-                case MessageKind.Data:
-                    uint length = MessageBody.Read(content, out int start).GetNumber("UserMsgLen");
-                    if (length > content.Length - start)
-                    {
-                        throw new InvalidDataException("a message is not complete");
-                    }
+                            break;
+                        case MessageKind.Data:
+                            uint length = MessageBody.Read(content, out int start).GetNumber("UserMsgLen");
+                            if (length > content.Length - start)
+                            {
+                                throw new InvalidDataException("a message is not complete");
+                            }
 
-                    OnData(content.Slice(start, (int)length), isStream: true, isSync: false, depth: 0);
-                    break;
-                default:
-                    throw new InvalidDataException($"a connection starts with a message of the kind {kind}");
-            }
-        })));
+                            OnData(content.Slice(start, (int)length), isStream: true, isSync: false, depth: 0);
+                            break;
+                        default:
+                            throw new InvalidDataException($"a connection starts with a message of the kind {kind}");
+                    }
+                })));
         return response;
     }
 
@@ -70,30 +71,30 @@ internal sealed partial class GossipMachine
     /// </param>
     /// <param name="now">The current time.</param>
     public void OnConnectionEnded(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
-    {
-        if (!_connections.Remove(id, out Connection? connection) || response is not { IsEmpty: false } message)
         {
-            return;
-        }
+            if (!_connections.Remove(id, out Connection? connection) || response is not { IsEmpty: false } message)
+            {
+                return;
+            }
 
-        Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
-        {
-            if (kind == MessageKind.Ack)
-            {
-                _prober.OnAck(MessageBody.Read(content, out _).GetNumber("SeqNo"));
-            }
-            else if (kind == MessageKind.Exchange && connection.Kind != ConnectionKind.Probe)
-            {
-                Merge(ExchangeMessage.Read(content, _context.Options.MaxMembers));
-                OnExchanged(connection);
-            }
-            else
-            {
-                // The other member reports an error, for example because it has other keys.
-                _ignored++;
-            }
-        }));
-    });
+            Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
+                {
+                    if (kind == MessageKind.Ack)
+                    {
+                        _prober.OnAck(MessageBody.Read(content, out _).GetNumber("SeqNo"));
+                    }
+                    else if (kind == MessageKind.Exchange && connection.Kind != ConnectionKind.Probe)
+                    {
+                        Merge(ExchangeMessage.Read(content, _context.Options.MaxMembers));
+                        OnExchanged(connection);
+                    }
+                    else
+                    {
+                        // The other member reports an error, for example because it has other keys.
+                        _ignored++;
+                    }
+                }));
+        });
 
     // A malformed message has no effect, and the other messages of a packet still count.
     private void Guard(Action work)
@@ -202,7 +203,8 @@ internal sealed partial class GossipMachine
                         Time = change.Time,
                         HasLeft = change.Change == AttachmentEvent.Types.Change.Left,
                     },
-                    message.Span);
+                    message.Span
+                );
                 break;
             case DataKind.Entry:
                 _database.OnEntry(EntryEvent.Parser.ParseFrom(data.Content), message.Span, isSync);

@@ -46,11 +46,23 @@ internal sealed partial class GossipMachine
     private ReadOnlyMemory<byte> CreateExchange(bool isJoin) =>
         new ExchangeMessage([.. _members.ToList()], _database.CreateAttachmentList(), isJoin).ToMessage();
 
-    private void ConnectToProbe(Member member, ReadOnlyMemory<byte> ping) => Connect(
-        member.Record.Address, new Connection(ConnectionKind.Probe, member.Name), ping, hasResponse: true, _context.Options.ProbeInterval);
+    private void ConnectToProbe(Member member, ReadOnlyMemory<byte> ping) =>
+        Connect(
+            member.Record.Address,
+            new Connection(ConnectionKind.Probe, member.Name),
+            ping,
+            hasResponse: true,
+            _context.Options.ProbeInterval
+        );
 
-    private void Connect(Member member, ConnectionKind kind, ReadOnlyMemory<byte> message) => Connect(
-        member.Record.Address, new Connection(kind, member.Name), message, hasResponse: kind != ConnectionKind.Tables, StreamTimeout);
+    private void Connect(Member member, ConnectionKind kind, ReadOnlyMemory<byte> message) =>
+        Connect(
+            member.Record.Address,
+            new Connection(kind, member.Name),
+            message,
+            hasResponse: kind != ConnectionKind.Tables,
+            StreamTimeout
+        );
 
     private void Connect(IPEndPoint to, Connection connection, ReadOnlyMemory<byte> message, bool hasResponse, TimeSpan timeout)
     {
@@ -135,9 +147,11 @@ internal sealed partial class GossipMachine
     {
         var messages = new List<ReadOnlyMemory<byte>>();
         List<Member> receivers = _context.Random.Choose(
-            _members.All.Where(m => m.IsReachable
-                || (m.State != MemberState.Left && m.LostAt is { } lost && _context.Now - lost < NewsToLostTime)),
-            NewsReceivers);
+            _members.All.Where(m =>
+                m.IsReachable || (m.State != MemberState.Left && m.LostAt is { } lost && _context.Now - lost < NewsToLostTime)
+            ),
+            NewsReceivers
+        );
         if (receivers.Count == 0)
         {
             // A new member gets the complete state.
@@ -178,7 +192,10 @@ internal sealed partial class GossipMachine
             return;
         }
 
-        var batch = new Batch { Items = { messages.Select(static m => new Batch.Types.Item { Data = UnsafeByteOperations.UnsafeWrap(m) }) } };
+        var batch = new Batch
+        {
+            Items = { messages.Select(static m => new Batch.Types.Item { Data = UnsafeByteOperations.UnsafeWrap(m) }) },
+        };
         byte[] packet = GossipWriter.CreateData(new Data { Kind = DataKind.Batch, Content = batch.ToByteString() }.ToByteArray());
         foreach (Member receiver in _context.Random.Choose(all, NewsReceivers))
         {

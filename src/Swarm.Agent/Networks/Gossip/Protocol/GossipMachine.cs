@@ -44,14 +44,19 @@ internal sealed partial class GossipMachine
     {
         options.Validate();
         _context = new GossipContext(options, seed);
-        _members = new MemberList(_context) { Joined = OnJoined, Lost = OnLost, DeclaredDead = OnDeclaredDead };
+        _members = new MemberList(_context)
+        {
+            Joined = OnJoined,
+            Lost = OnLost,
+            DeclaredDead = OnDeclaredDead,
+        };
         _prober = new Prober(_context, _members, ConnectToProbe);
         _database = new NetworkDatabase(_context, _members) { Attached = OnAttached };
     }
 
     /// <summary>Gets the time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => _context.HasStopped ? null
-        : Earliest(_nextNews, _nextSync, _nextJoin, _nextForget, _prober.NextTimer);
+    public DateTimeOffset? NextTimer =>
+        _context.HasStopped ? null : Earliest(_nextNews, _nextSync, _nextJoin, _nextForget, _prober.NextTimer);
 
     /// <summary>Gets the other members, ordered by name, including members that do not respond.</summary>
     public IReadOnlyList<GossipMember> Members =>
@@ -67,12 +72,12 @@ internal sealed partial class GossipMachine
 
     /// <summary>Joins the group.</summary>
     public void Start(DateTimeOffset now) => Step(now, () =>
-    {
-        _prober.Start();
-        _nextJoin = now;
-        _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
-        _nextForget = now + ForgetInterval;
-    });
+        {
+            _prober.Start();
+            _nextJoin = now;
+            _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
+            _nextForget = now + ForgetInterval;
+        });
 
     /// <summary>
     /// Sets the addresses through which this member joins. Use the addresses of all managers: if a manager is not a member itself, it forwards the
@@ -105,45 +110,45 @@ internal sealed partial class GossipMachine
     /// second at most.
     /// </summary>
     public void Leave(DateTimeOffset now) => Step(now, () =>
-    {
-        _database.Leave();
-        _members.Leave();
-    });
+        {
+            _database.Leave();
+            _members.Leave();
+        });
 
     /// <summary>Runs everything that is due.</summary>
     public void OnTimer(DateTimeOffset now) => Step(now, () =>
-    {
-        _prober.OnTimer();
-        if (now >= _nextNews)
         {
-            _nextNews = null;
-            SendNews();
-        }
+            _prober.OnTimer();
+            if (now >= _nextNews)
+            {
+                _nextNews = null;
+                SendNews();
+            }
 
-        if (_members.Self.State == MemberState.Left)
-        {
-            // Only the news about this is still sent.
-            _nextSync = _nextJoin = _nextForget = null;
-            return;
-        }
+            if (_members.Self.State == MemberState.Left)
+            {
+                // Only the news about this is still sent.
+                _nextSync = _nextJoin = _nextForget = null;
+                return;
+            }
 
-        if (now >= _nextSync)
-        {
-            _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
-            SynchronizeAll();
-        }
+            if (now >= _nextSync)
+            {
+                _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
+                SynchronizeAll();
+            }
 
-        if (now >= _nextJoin)
-        {
-            Join();
-        }
+            if (now >= _nextJoin)
+            {
+                Join();
+            }
 
-        if (now >= _nextForget)
-        {
-            _nextForget = now + ForgetInterval;
-            _database.Forget();
-        }
-    });
+            if (now >= _nextForget)
+            {
+                _nextForget = now + ForgetInterval;
+                _database.Forget();
+            }
+        });
 
     /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
     public IReadOnlyList<GossipOutput> TakeOutputs() => _context.TakeOutputs();

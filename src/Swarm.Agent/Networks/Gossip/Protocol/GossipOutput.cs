@@ -6,9 +6,7 @@ namespace Swarm.Networking.Gossip;
 /// <summary>An output of <see cref="GossipMachine"/>. An I/O adapter executes it. Immutable.</summary>
 internal abstract record GossipOutput
 {
-    private GossipOutput()
-    {
-    }
+    private GossipOutput() { }
 
     /// <summary>Encrypt a message and send it as one UDP packet. No report is needed.</summary>
     public sealed record SendPacket(IPEndPoint To, ReadOnlyMemory<byte> Message) : GossipOutput;

@@ -14,8 +14,9 @@ internal sealed class AuthorityMiddleware(ConnectionDelegate next, ILogger logge
     public async Task OnConnectionAsync(ConnectionContext connection)
     {
         IDuplexPipe original = connection.Transport;
-        var pipe = new Pipe(new PipeOptions(
-            pauseWriterThreshold: MaxBuffer, resumeWriterThreshold: MaxBuffer / 2, useSynchronizationContext: false));
+        var pipe = new Pipe(
+            new PipeOptions(pauseWriterThreshold: MaxBuffer, resumeWriterThreshold: MaxBuffer / 2, useSynchronizationContext: false)
+        );
         connection.Transport = new RewrittenPipe(pipe.Reader, original.Output);
         Task pump = PumpAsync(original.Input, pipe.Writer);
         try

@@ -29,8 +29,9 @@ internal sealed class AuthorityRewriter
     private const byte Priority = 0x20;
 
     private static readonly byte[] Replacement = "localhost"u8.ToArray();
-    private static readonly SearchValues<byte> HostBytes =
-        SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]"u8);
+    private static readonly SearchValues<byte> HostBytes = SearchValues.Create(
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]"u8
+    );
 
     private readonly HpackDecoder _decoder = new(HeaderTableSize, MaxHeaderListSize);
     private readonly byte[] _frameHeader = new byte[FrameHeaderSize];
@@ -192,8 +193,7 @@ internal sealed class AuthorityRewriter
             WriteFrame(output, type, (byte)(flags | (remaining.IsEmpty ? EndHeaders : 0)), chunk);
             type = ContinuationFrame;
             flags = 0;
-        }
-        while (!remaining.IsEmpty);
+        } while (!remaining.IsEmpty);
 
         _block.ResetWrittenCount();
         _openStream = 0;

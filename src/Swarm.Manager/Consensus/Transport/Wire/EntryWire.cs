@@ -7,7 +7,10 @@ namespace Swarm.Raft.Grpc.Wire;
 /// <summary>Encodes an entry as <c>raftpb.Entry</c>. One object reads all entries of a message, one after the other.</summary>
 internal sealed class EntryWire : WireMessage<EntryWire>
 {
-    private const uint TypeTag = (1 << 3) | 0, TermTag = (2 << 3) | 0, IndexTag = (3 << 3) | 0, DataTag = (4 << 3) | 2;
+    private const uint TypeTag = (1 << 3) | 0,
+        TermTag = (2 << 3) | 0,
+        IndexTag = (3 << 3) | 0,
+        DataTag = (4 << 3) | 2;
     private ulong _term;
     private ulong _index;
     private EntryType _type;
@@ -24,8 +27,10 @@ internal sealed class EntryWire : WireMessage<EntryWire>
 
     internal static int Size(in LogEntry entry) =>
         (entry.Type == EntryType.Normal ? 0 : 1 + CodedOutputStream.ComputeEnumSize((int)entry.Type))
-        + 1 + CodedOutputStream.ComputeUInt64Size(entry.Term)
-        + 1 + CodedOutputStream.ComputeUInt64Size(entry.Index)
+        + 1
+        + CodedOutputStream.ComputeUInt64Size(entry.Term)
+        + 1
+        + CodedOutputStream.ComputeUInt64Size(entry.Index)
         + (entry.Data.IsEmpty ? 0 : 1 + CodedOutputStream.ComputeLengthSize(entry.Data.Length) + entry.Data.Length);
 
     internal static void Write(ref WriteContext output, in LogEntry entry)

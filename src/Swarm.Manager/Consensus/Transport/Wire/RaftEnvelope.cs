@@ -15,9 +15,7 @@ internal sealed class RaftEnvelope : WireMessage<RaftEnvelope>
 
     internal static readonly MessageParser<RaftEnvelope> Parser = new(static () => new RaftEnvelope());
 
-    internal RaftEnvelope()
-    {
-    }
+    internal RaftEnvelope() { }
 
     internal RaftEnvelope(params IEnumerable<RaftMessageWire> messages) => Messages.AddRange(messages);
 
@@ -72,24 +70,46 @@ internal static class RaftMethods
     private static readonly Marshaller<RaftEnvelope> Envelope = Of(RaftEnvelope.Parser);
 
     internal static readonly Method<RaftEnvelope, Api.ProcessRaftMessageResponse> Process = new(
-        MethodType.Unary, Service, "ProcessRaftMessage", Envelope, Of(Api.ProcessRaftMessageResponse.Parser));
+        MethodType.Unary,
+        Service,
+        "ProcessRaftMessage",
+        Envelope,
+        Of(Api.ProcessRaftMessageResponse.Parser)
+    );
 
     internal static readonly Method<RaftEnvelope, Api.StreamRaftMessageResponse> Stream = new(
-        MethodType.ClientStreaming, Service, "StreamRaftMessage", Envelope, Of(Api.StreamRaftMessageResponse.Parser));
+        MethodType.ClientStreaming,
+        Service,
+        "StreamRaftMessage",
+        Envelope,
+        Of(Api.StreamRaftMessageResponse.Parser)
+    );
 
     internal static readonly Method<Api.ResolveAddressRequest, Api.ResolveAddressResponse> Resolve = new(
-        MethodType.Unary, Service, "ResolveAddress", Of(Api.ResolveAddressRequest.Parser), Of(Api.ResolveAddressResponse.Parser));
+        MethodType.Unary,
+        Service,
+        "ResolveAddress",
+        Of(Api.ResolveAddressRequest.Parser),
+        Of(Api.ResolveAddressResponse.Parser)
+    );
 
     internal static readonly Method<RaftEnvelope, Api.Ext.RaftBatchTaken> Link = new(
-        MethodType.DuplexStreaming, "swarm.ext.v1.RaftLink", "Messages", Envelope, Of(Api.Ext.RaftBatchTaken.Parser));
+        MethodType.DuplexStreaming,
+        "swarm.ext.v1.RaftLink",
+        "Messages",
+        Envelope,
+        Of(Api.Ext.RaftBatchTaken.Parser)
+    );
 
     private static Marshaller<T> Of<T>(MessageParser<T> parser)
-        where T : IMessage<T> => new(
+        where T : IMessage<T> =>
+        new(
             static (message, context) =>
             {
                 context.SetPayloadLength(message.CalculateSize());
                 message.WriteTo(context.GetBufferWriter());
                 context.Complete();
             },
-            context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
+            context => parser.ParseFrom(context.PayloadAsReadOnlySequence())
+        );
 }

@@ -10,8 +10,17 @@ namespace Swarm.Raft.Grpc.Wire;
 /// </summary>
 internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
 {
-    private const uint TypeTag = 1 << 3, ToTag = 2 << 3, FromTag = 3 << 3, TermTag = 4 << 3, LogTermTag = 5 << 3, IndexTag = 6 << 3,
-        EntriesTag = (7 << 3) | 2, CommitTag = 8 << 3, SnapshotTag = (9 << 3) | 2, RejectTag = 10 << 3, RejectHintTag = 11 << 3,
+    private const uint TypeTag = 1 << 3,
+        ToTag = 2 << 3,
+        FromTag = 3 << 3,
+        TermTag = 4 << 3,
+        LogTermTag = 5 << 3,
+        IndexTag = 6 << 3,
+        EntriesTag = (7 << 3) | 2,
+        CommitTag = 8 << 3,
+        SnapshotTag = (9 << 3) | 2,
+        RejectTag = 10 << 3,
+        RejectHintTag = 11 << 3,
         ContextTag = (12 << 3) | 2;
 
     private readonly RaftMessage _written;
@@ -21,13 +30,17 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
     private LogEntry[] _entries = [];
     private int _entryCount;
     private MessageType _type;
-    private ulong _to, _from, _term, _logTerm, _index, _commit, _rejectHint;
+    private ulong _to,
+        _from,
+        _term,
+        _logTerm,
+        _index,
+        _commit,
+        _rejectHint;
     private bool _reject;
     private ReadOnlyMemory<byte> _context;
 
-    internal RaftMessageWire()
-    {
-    }
+    internal RaftMessageWire() { }
 
     internal RaftMessageWire(in RaftMessage message, ReadOnlyMemory<byte> snapshotData = default)
     {
@@ -41,27 +54,36 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
     internal ReadOnlyMemory<byte> SnapshotData => _readSnapshot?.Data.Memory ?? default;
 
     /// <summary>Gets the message that was read.</summary>
-    internal RaftMessage ToMessage() => new()
-    {
-        Type = _type,
-        To = _to,
-        From = _from,
-        Term = _term,
-        LogTerm = _logTerm,
-        Index = _index,
-        Entries = _entries.AsMemory(0, _entryCount),
-        Commit = _commit,
-        Snapshot = _readSnapshot is null ? null : FromWire(_readSnapshot),
-        Reject = _reject,
-        RejectHint = _rejectHint,
-        Context = _context,
-    };
+    internal RaftMessage ToMessage() =>
+        new()
+        {
+            Type = _type,
+            To = _to,
+            From = _from,
+            Term = _term,
+            LogTerm = _logTerm,
+            Index = _index,
+            Entries = _entries.AsMemory(0, _entryCount),
+            Commit = _commit,
+            Snapshot = _readSnapshot is null ? null : FromWire(_readSnapshot),
+            Reject = _reject,
+            RejectHint = _rejectHint,
+            Context = _context,
+        };
 
     public override int CalculateSize()
     {
         RaftMessage m = _written;
-        int size = Number((ulong)m.Type) + Number(m.To) + Number(m.From) + Number(m.Term) + Number(m.LogTerm) + Number(m.Index)
-            + Number(m.Commit) + (m.Reject ? 2 : 0) + Number(m.RejectHint)
+        int size =
+            Number((ulong)m.Type)
+            + Number(m.To)
+            + Number(m.From)
+            + Number(m.Term)
+            + Number(m.LogTerm)
+            + Number(m.Index)
+            + Number(m.Commit)
+            + (m.Reject ? 2 : 0)
+            + Number(m.RejectHint)
             + (m.Context.IsEmpty ? 0 : 1 + CodedOutputStream.ComputeLengthSize(m.Context.Length) + m.Context.Length)
             + (_snapshot is null ? 0 : 1 + CodedOutputStream.ComputeMessageSize(_snapshot));
         foreach (ref readonly LogEntry entry in m.Entries.Span)
@@ -175,9 +197,20 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
         ConfState from = snapshot.Configuration;
         var members = new Api.Raftpb.ConfState
         {
-            Voters = { from.Voters }, Learners = { from.Learners }, VotersOutgoing = { from.VotersOutgoing }, LearnersNext = { from.LearnersNext },
+            Voters = { from.Voters },
+            Learners = { from.Learners },
+            VotersOutgoing = { from.VotersOutgoing },
+            LearnersNext = { from.LearnersNext },
         };
-        var wire = new Api.Raftpb.Snapshot { Metadata = new() { ConfState = members, Index = snapshot.Index, Term = snapshot.Term } };
+        var wire = new Api.Raftpb.Snapshot
+        {
+            Metadata = new()
+            {
+                ConfState = members,
+                Index = snapshot.Index,
+                Term = snapshot.Term,
+            },
+        };
 
         // In proto2, a field that was set is also written if it is empty.
         if (from.AutoLeave)
@@ -204,7 +237,10 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
 
         Api.Raftpb.ConfState members = metadata.ConfState ?? new();
         return new SnapshotMetadata(
-            metadata.Index, metadata.Term, new ConfState(members.Voters, members.Learners, members.VotersOutgoing, members.LearnersNext, members.AutoLeave));
+            metadata.Index,
+            metadata.Term,
+            new ConfState(members.Voters, members.Learners, members.VotersOutgoing, members.LearnersNext, members.AutoLeave)
+        );
     }
 
     private static int Number(ulong value) => value == 0 ? 0 : 1 + CodedOutputStream.ComputeUInt64Size(value);

@@ -17,7 +17,8 @@ public sealed class GossipCipherTests
 
         Assert.Equal(
             "01" + "000000000000000000000000" + "0388dace60b6a392f328c2b971b2fe78" + "ab6e47d42cec13bdf53a67b21257bddf",
-            Convert.ToHexStringLower(packet));
+            Convert.ToHexStringLower(packet)
+        );
     }
 
     [Fact]

@@ -82,9 +82,9 @@ public sealed class GossipGroupTests
         for (int i = 0; i < 600; i++)
         {
             group.Run(TimeSpan.FromMilliseconds(100));
-            Assert.All(
-                group.Running.Where(m => m != restarted && m.Networks.Contains("net1")),
-                m => Assert.Contains(m.Machine!.GetEntries("net1"), e => e.Owner == restarted.Name));
+            Assert.All(group.Running.Where(m => m != restarted && m.Networks.Contains("net1")), m =>
+                Assert.Contains(m.Machine!.GetEntries("net1"), e => e.Owner == restarted.Name)
+            );
         }
 
         group.RunUntil(() => group.FindDifference().Length == 0, Quiet);

@@ -49,15 +49,15 @@ public sealed class GossipSafetyTests
         SimulatedGroup group = GossipGroupTests.Create(3, 10);
         DateTimeOffset? suspectedAt = null;
         group.OnSent = (sender, message) => GossipReader.Read(message, 100_000, (kind, content) =>
-        {
-            if (kind is MessageKind.Dead or MessageKind.Suspect)
             {
-                var accusation = Accusation.Read(MessageBody.Read(content, out _));
-                Assert.Equal(MessageKind.Suspect, kind);
-                Assert.Equal("member05", accusation.Member);
-                suspectedAt ??= group.Now;
-            }
-        });
+                if (kind is MessageKind.Dead or MessageKind.Suspect)
+                {
+                    var accusation = Accusation.Read(MessageBody.Read(content, out _));
+                    Assert.Equal(MessageKind.Suspect, kind);
+                    Assert.Equal("member05", accusation.Member);
+                    suspectedAt ??= group.Now;
+                }
+            });
         group.Run(TimeSpan.FromMinutes(5));
         Assert.Null(suspectedAt);
 
@@ -111,7 +111,13 @@ public sealed class GossipSafetyTests
     {
         GossipMachine machine = CreateJoined(out DateTimeOffset now);
         machine.TakeOutputs();
-        var request = new TableSync { Time = 700, IsRequest = true, Member = "docker1", Networks = { "net", "other" } };
+        var request = new TableSync
+        {
+            Time = 700,
+            IsRequest = true,
+            Member = "docker1",
+            Networks = { "net", "other" },
+        };
 
         Assert.Null(machine.OnStream(Stream(DataKind.TableSync, request), now));
 
@@ -128,7 +134,13 @@ public sealed class GossipSafetyTests
     {
         GossipMachine machine = CreateJoined(out DateTimeOffset now);
         machine.TakeOutputs();
-        var request = new TableSync { Time = 3, IsRequest = true, Member = "docker2", Networks = { "net" } };
+        var request = new TableSync
+        {
+            Time = 3,
+            IsRequest = true,
+            Member = "docker2",
+            Networks = { "net" },
+        };
         Assert.Null(machine.OnStream(Stream(DataKind.TableSync, request), now));
         Assert.Empty(machine.TakeOutputs().OfType<GossipOutput.Connect>());
 
@@ -170,14 +182,21 @@ public sealed class GossipSafetyTests
         Assert.Equal(Change.Deleted, own.Change);
         Assert.Equal(1, Assert.Single(own.Value));
 
-        var request = new TableSync { Time = 8, IsRequest = true, Member = "docker1", Networks = { "net" } };
+        var request = new TableSync
+        {
+            Time = 8,
+            IsRequest = true,
+            Member = "docker1",
+            Networks = { "net" },
+        };
         Assert.Null(machine.OnStream(Stream(DataKind.TableSync, request), now));
         GossipOutput.Connect response = Assert.Single(machine.TakeOutputs().OfType<GossipOutput.Connect>());
         Data tables = Data.Parser.ParseFrom(TableSync.Parser.ParseFrom(ReadData(response.Message).Content).Data);
         EntryEvent[] entries =
         [
-            .. Batch.Parser.ParseFrom(tables.Content).Items
-                .Select(static i => EntryEvent.Parser.ParseFrom(Data.Parser.ParseFrom(i.Data).Content)),
+            .. Batch
+                .Parser.ParseFrom(tables.Content)
+                .Items.Select(static i => EntryEvent.Parser.ParseFrom(Data.Parser.ParseFrom(i.Data).Content)),
         ];
         Assert.Equal(2, entries.Length);
         Assert.All(entries, static e => Assert.Equal((Change.Deleted, 1), (e.Change, e.Value.Length)));
@@ -193,7 +212,10 @@ public sealed class GossipSafetyTests
         GossipMachine machine = Create(now);
 
         machine.OnPacket(
-            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions[..versions], default).ToAlive(), Docker, now);
+            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions[..versions], default).ToAlive(),
+            Docker,
+            now
+        );
 
         Assert.Empty(machine.Members);
     }
@@ -246,8 +268,9 @@ public sealed class GossipSafetyTests
 
         IReadOnlyList<GossipOutput> outputs = machine.TakeOutputs();
         Assert.Contains("net", GetNetworks(outputs));
-        Assert.Contains(
-            outputs.OfType<GossipOutput.Connect>(), static c => c.To.Equals(Docker) && c.Message.Span[0] == (byte)MessageKind.Exchange);
+        Assert.Contains(outputs.OfType<GossipOutput.Connect>(), static c =>
+            c.To.Equals(Docker) && c.Message.Span[0] == (byte)MessageKind.Exchange
+        );
     }
 
     [Fact]
@@ -322,26 +345,37 @@ public sealed class GossipSafetyTests
             {
                 Time = 5,
                 Member = "docker1",
-                Attachments = { new Attachment { Member = "docker1", Network = "net", Time = 5 } },
+                Attachments =
+                {
+                    new Attachment
+                    {
+                        Member = "docker1",
+                        Network = "net",
+                        Time = 5,
+                    },
+                },
             }.ToByteString(),
         }.ToByteArray();
         Assert.NotNull(machine.OnStream(new ExchangeMessage([docker], networks, IsJoin: true).ToMessage(), now));
     }
 
-    private static byte[] Entry(string owner, string key, ulong time, Change change = Change.Created) => GossipWriter.CreateData(new Data
-    {
-        Kind = DataKind.Entry,
-        Content = new EntryEvent
-        {
-            Change = change,
-            Time = time,
-            Member = owner,
-            Network = "net",
-            Table = "t",
-            Key = key,
-            Value = ByteString.CopyFrom(1),
-        }.ToByteString(),
-    }.ToByteArray());
+    private static byte[] Entry(string owner, string key, ulong time, Change change = Change.Created) =>
+        GossipWriter.CreateData(
+            new Data
+            {
+                Kind = DataKind.Entry,
+                Content = new EntryEvent
+                {
+                    Change = change,
+                    Time = time,
+                    Member = owner,
+                    Network = "net",
+                    Table = "t",
+                    Key = key,
+                    Value = ByteString.CopyFrom(1),
+                }.ToByteString(),
+            }.ToByteArray()
+        );
 
     private static ReadOnlyMemory<byte> Stream(DataKind kind, IMessage content)
     {
@@ -364,8 +398,11 @@ public sealed class GossipSafetyTests
         {
             GossipReader.Read(packet.Message, 100_000, (kind, content) =>
             {
-                if (kind == MessageKind.Data && Data.Parser.ParseFrom(content.Span) is { Kind: DataKind.Attachment } data
-                    && AttachmentEvent.Parser.ParseFrom(data.Content) is { Member: "ours" } joined)
+                if (
+                    kind == MessageKind.Data
+                    && Data.Parser.ParseFrom(content.Span) is { Kind: DataKind.Attachment } data
+                    && AttachmentEvent.Parser.ParseFrom(data.Content) is { Member: "ours" } joined
+                )
                 {
                     networks.Add(joined.Network);
                 }

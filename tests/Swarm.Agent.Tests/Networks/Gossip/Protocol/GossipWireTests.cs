@@ -14,8 +14,33 @@ public sealed class GossipWireTests
     // SeqNo 258, from 10.0.0.2:7946.
     private static readonly byte[] Ping =
     [
-        0, 0x85, 0xa5, .. "SeqNo"u8, 0xcd, 1, 2, 0xa4, .. "Node"u8, 0xa4, .. "ours"u8, 0xaa, .. "SourceAddr"u8, 0xa4, 10, 0, 0, 2,
-        0xaa, .. "SourcePort"u8, 0xcd, 0x1f, 0x0a, 0xaa, .. "SourceNode"u8, 0xac, .. "0123456789ab"u8,
+        0,
+        0x85,
+        0xa5,
+        .. "SeqNo"u8,
+        0xcd,
+        1,
+        2,
+        0xa4,
+        .. "Node"u8,
+        0xa4,
+        .. "ours"u8,
+        0xaa,
+        .. "SourceAddr"u8,
+        0xa4,
+        10,
+        0,
+        0,
+        2,
+        0xaa,
+        .. "SourcePort"u8,
+        0xcd,
+        0x1f,
+        0x0a,
+        0xaa,
+        .. "SourceNode"u8,
+        0xac,
+        .. "0123456789ab"u8,
     ];
 
     private static readonly byte[] Ack = [2, 0x82, 0xa5, .. "SeqNo"u8, 0xcd, 1, 2, 0xa7, .. "Payload"u8, 0xc0];
@@ -59,15 +84,55 @@ public sealed class GossipWireTests
     [Fact]
     public void Exchange_OfADockerEngine_IsRead()
     {
-        byte[] networks =
-        [
-            8, 3, 18, 23, 8, 7, 18, 13, 10, 3, .. "net"u8, 16, 6, 26, 4, .. "dock"u8, 26, 4, .. "dock"u8,
-        ];
+        byte[] networks = [8, 3, 18, 23, 8, 7, 18, 13, 10, 3, .. "net"u8, 16, 6, 26, 4, .. "dock"u8, 26, 4, .. "dock"u8];
         byte[] message =
         [
-            6, 0x83, 0xa5, .. "Nodes"u8, 1, 0xac, .. "UserStateLen"u8, (byte)networks.Length, 0xa4, .. "Join"u8, 0xc3,
-            0x87, 0xa4, .. "Name"u8, 0xa4, .. "dock"u8, 0xa4, .. "Addr"u8, 0xa4, 10, 0, 0, 2, 0xa4, .. "Port"u8, 0xcd, 0x1f, 0x0a,
-            0xa4, .. "Meta"u8, 0xa0, 0xab, .. "Incarnation"u8, 5, 0xa5, .. "State"u8, 0, 0xa3, .. "Vsn"u8, 0xa6, 1, 5, 2, 0, 0, 0,
+            6,
+            0x83,
+            0xa5,
+            .. "Nodes"u8,
+            1,
+            0xac,
+            .. "UserStateLen"u8,
+            (byte)networks.Length,
+            0xa4,
+            .. "Join"u8,
+            0xc3,
+            0x87,
+            0xa4,
+            .. "Name"u8,
+            0xa4,
+            .. "dock"u8,
+            0xa4,
+            .. "Addr"u8,
+            0xa4,
+            10,
+            0,
+            0,
+            2,
+            0xa4,
+            .. "Port"u8,
+            0xcd,
+            0x1f,
+            0x0a,
+            0xa4,
+            .. "Meta"u8,
+            0xa0,
+            0xab,
+            .. "Incarnation"u8,
+            5,
+            0xa5,
+            .. "State"u8,
+            0,
+            0xa3,
+            .. "Vsn"u8,
+            0xa6,
+            1,
+            5,
+            2,
+            0,
+            0,
+            0,
             .. networks,
         ];
         GossipMachine machine = Create();
@@ -84,8 +149,9 @@ public sealed class GossipWireTests
         ReadOnlyMemory<byte> part = Compress([8, .. new byte[9_999]]);
         long size = 0;
 
-        Assert.Throws<InvalidDataException>(() => GossipReader.Read(
-            GossipWriter.Join([.. Enumerable.Repeat(part, 200)]), 100_000, (_, content) => size += 1 + content.Length));
+        Assert.Throws<InvalidDataException>(() =>
+            GossipReader.Read(GossipWriter.Join([.. Enumerable.Repeat(part, 200)]), 100_000, (_, content) => size += 1 + content.Length)
+        );
 
         Assert.Equal(100_000, size);
     }
@@ -102,7 +168,11 @@ public sealed class GossipWireTests
     public void PeerRecord_HasTheFormatOfDocker()
     {
         var record = new OverlayPeerRecord(
-            IPAddress.Parse("10.0.1.5"), 24, PhysicalAddress.Parse("02:42:0a:00:01:05"), IPAddress.Parse("192.168.0.7"));
+            IPAddress.Parse("10.0.1.5"),
+            24,
+            PhysicalAddress.Parse("02:42:0a:00:01:05"),
+            IPAddress.Parse("192.168.0.7")
+        );
         byte[] value = [10, 11, .. "10.0.1.5/24"u8, 18, 17, .. "02:42:0a:00:01:05"u8, 26, 11, .. "192.168.0.7"u8];
 
         Assert.Equal(value, record.ToValue().ToArray());
@@ -125,8 +195,35 @@ public sealed class GossipWireTests
         };
         byte[] value =
         [
-            10, 7, .. "web.1.x"u8, 18, 3, .. "web"u8, 26, 2, .. "s1"u8, 34, 5, .. "<nil>"u8, 42, 8, .. "10.0.1.5"u8,
-            50, 6, 24, 80, 32, 0xb0, 0xea, 1, 58, 3, .. "www"u8, 66, 2, .. "c1"u8,
+            10,
+            7,
+            .. "web.1.x"u8,
+            18,
+            3,
+            .. "web"u8,
+            26,
+            2,
+            .. "s1"u8,
+            34,
+            5,
+            .. "<nil>"u8,
+            42,
+            8,
+            .. "10.0.1.5"u8,
+            50,
+            6,
+            24,
+            80,
+            32,
+            0xb0,
+            0xea,
+            1,
+            58,
+            3,
+            .. "www"u8,
+            66,
+            2,
+            .. "c1"u8,
         ];
 
         Assert.Equal(value, record.ToValue().ToArray());
@@ -179,8 +276,12 @@ public sealed class GossipWireTests
         return machine;
     }
 
-    private static ReadOnlyMemory<byte> Exchange() => new ExchangeMessage(
-        [new MemberAnnouncement("dock", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default)], default, IsJoin: true).ToMessage();
+    private static ReadOnlyMemory<byte> Exchange() =>
+        new ExchangeMessage(
+            [new MemberAnnouncement("dock", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default)],
+            default,
+            IsJoin: true
+        ).ToMessage();
 
     private static byte[] Compress(byte[] message) =>
         GossipWriter.Create(MessageKind.Compressed, ("Algo", 0), ("Buf", (ReadOnlyMemory<byte>)LzwTests.Compress(message)));

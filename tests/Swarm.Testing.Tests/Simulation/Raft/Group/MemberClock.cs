@@ -64,17 +64,17 @@ internal sealed class MemberClock(RaftEventLoop loop, double rate) : TimeProvide
         }
 
         private void Arm(TimeSpan due, int generation) => loop.After(Math.Max(1, (long)(due.Ticks / clock.Rate)), () =>
-        {
-            if (generation != _generation || clock.Dead)
             {
-                return;
-            }
+                if (generation != _generation || clock.Dead)
+                {
+                    return;
+                }
 
-            callback();
-            if (generation == _generation && _period > TimeSpan.Zero)
-            {
-                Arm(_period, generation);
-            }
-        });
+                callback();
+                if (generation == _generation && _period > TimeSpan.Zero)
+                {
+                    Arm(_period, generation);
+                }
+            });
     }
 }

@@ -54,8 +54,10 @@ internal sealed class RaftInvariants
         if (last > 0 && log.TermAt(last) is var has && has != _committed[(int)last].Term)
         {
             throw new RaftSimulationException(
-                "leader completeness", $"{member} leads term {term}. Entry {last} was committed with term " +
-                    $"{_committed[(int)last].Term}, but this member has it with term {has}");
+                "leader completeness",
+                $"{member} leads term {term}. Entry {last} was committed with term "
+                    + $"{_committed[(int)last].Term}, but this member has it with term {has}"
+            );
         }
 
         return true;
@@ -73,8 +75,10 @@ internal sealed class RaftInvariants
             if (other != hash || previous != previousTerm)
             {
                 throw new RaftSimulationException(
-                    "log matching", $"{member} writes {entry} after an entry of term {previousTerm}. Another member has different " +
-                        $"data, or term {previous} before this entry");
+                    "log matching",
+                    $"{member} writes {entry} after an entry of term {previousTerm}. Another member has different "
+                        + $"data, or term {previous} before this entry"
+                );
             }
         }
     }
@@ -92,14 +96,19 @@ internal sealed class RaftInvariants
 
         if (entry.Index > (ulong)_committed.Count)
         {
-            throw new RaftSimulationException("applied in order", $"{member} applies {entry}, but only {LastCommitted} entries were applied before");
+            throw new RaftSimulationException(
+                "applied in order",
+                $"{member} applies {entry}, but only {LastCommitted} entries were applied before"
+            );
         }
 
         (ulong term, ulong other, ulong otherState) = _committed[(int)entry.Index];
         if (term != entry.Term || other != hash)
         {
-            throw new RaftSimulationException("state machine safety", $"{member} applies {entry}, but another member applied an entry " +
-                $"of term {term} there");
+            throw new RaftSimulationException(
+                "state machine safety",
+                $"{member} applies {entry}, but another member applied an entry " + $"of term {term} there"
+            );
         }
 
         if (otherState != state)
@@ -115,20 +124,28 @@ internal sealed class RaftInvariants
     {
         foreach (ulong id in Members.Voters)
         {
-            if (LogOf(id) is { } log && log.TermAt(entry.Index) is { } has && has != entry.Term
-                && CouldWin(Members.Voters, log) && (Members.VotersOutgoing.Count == 0 || CouldWin(Members.VotersOutgoing, log)))
+            if (
+                LogOf(id) is { } log
+                && log.TermAt(entry.Index) is { } has
+                && has != entry.Term
+                && CouldWin(Members.Voters, log)
+                && (Members.VotersOutgoing.Count == 0 || CouldWin(Members.VotersOutgoing, log))
+            )
             {
                 throw new RaftSimulationException(
                     "committed entries are permanent",
-                    $"{member} applies {entry}, but {id} does not have this entry and could win an election (its log ends with term {log.LastTerm})");
+                    $"{member} applies {entry}, but {id} does not have this entry and could win an election (its log ends with term {log.LastTerm})"
+                );
             }
         }
     }
 
     private bool CouldWin(IReadOnlyList<ulong> voters, ShadowLog log)
     {
-        int votes = voters.Count(voter => LogOf(voter) is { } other
-            && (other.LastTerm < log.LastTerm || (other.LastTerm == log.LastTerm && other.LastIndex <= log.LastIndex)));
+        int votes = voters.Count(voter =>
+            LogOf(voter) is { } other
+            && (other.LastTerm < log.LastTerm || (other.LastTerm == log.LastTerm && other.LastIndex <= log.LastIndex))
+        );
         return votes > voters.Count / 2;
     }
 
@@ -137,18 +154,26 @@ internal sealed class RaftInvariants
     {
         if (contents != snapshot.Index || snapshot.Index > LastCommitted || snapshot.Term != _committed[(int)snapshot.Index].Term)
         {
-            throw new RaftSimulationException("snapshots contain committed entries",
-                $"{member} restores {snapshot}, but the content is the state after entry {contents}");
+            throw new RaftSimulationException(
+                "snapshots contain committed entries",
+                $"{member} restores {snapshot}, but the content is the state after entry {contents}"
+            );
         }
 
         if (snapshot.Index < before)
         {
-            throw new RaftSimulationException("states never go back", $"{member} was at entry {before} and restores the older snapshot {snapshot}");
+            throw new RaftSimulationException(
+                "states never go back",
+                $"{member} was at entry {before} and restores the older snapshot {snapshot}"
+            );
         }
 
         if (_committed[(int)snapshot.Index].State != state)
         {
-            throw new RaftSimulationException("equal states", $"{member} restores {snapshot}, but other members had a different state there");
+            throw new RaftSimulationException(
+                "equal states",
+                $"{member} restores {snapshot}, but other members had a different state there"
+            );
         }
 
         SameMembers(member, snapshot.Index, snapshot.Configuration);
@@ -171,8 +196,10 @@ internal sealed class RaftInvariants
     {
         if (!_members.TryAdd(index, members) && !_members[index].Equals(members))
         {
-            throw new RaftSimulationException("equal members", $"{member} has the members {members} at entry {index}, but another " +
-                $"member has {_members[index]}");
+            throw new RaftSimulationException(
+                "equal members",
+                $"{member} has the members {members} at entry {index}, but another " + $"member has {_members[index]}"
+            );
         }
 
         if (index <= _membersAt)

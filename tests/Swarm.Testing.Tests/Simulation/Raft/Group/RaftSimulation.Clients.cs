@@ -10,7 +10,10 @@ public sealed partial class RaftSimulation
 
     // The time in which the group must work again after the faults end.
     private const long MaxRecoveryTime = 60 * Second;
-    private static readonly string[] Keys = [.. Enumerable.Range(0, RegisterMachine.Registers).Select(static k => ((char)('a' + k)).ToString())];
+    private static readonly string[] Keys =
+    [
+        .. Enumerable.Range(0, RegisterMachine.Registers).Select(static k => ((char)('a' + k)).ToString()),
+    ];
     private readonly HistoryRecorder<RegisterInput, long> _history = new();
     private readonly List<Operation> _pending = [];
     private readonly Dictionary<(int, string), long> _lastSeen = [];
@@ -38,20 +41,23 @@ public sealed partial class RaftSimulation
     private bool Begin(int client)
     {
         int kind = _random.Next(10);
-        SimulatedMember? member = kind < 4 || Chance(15) || !_members.TryGetValue(_hint, out SimulatedMember? hinted) || !hinted.IsUp ? AnyUp() : hinted;
+        SimulatedMember? member =
+            kind < 4 || Chance(15) || !_members.TryGetValue(_hint, out SimulatedMember? hinted) || !hinted.IsUp ? AnyUp() : hinted;
         if (member?.Node is not { } node)
         {
             return false;
         }
 
         string key = Keys[_random.Next(Chance(50) ? 2 : Keys.Length)];
-        RegisterInput input = kind < 4 ? new RegisterInput(key, RegisterAction.Read)
+        RegisterInput input =
+            kind < 4 ? new RegisterInput(key, RegisterAction.Read)
             : kind < 8 ? new RegisterInput(key, RegisterAction.Write, ++_nextValue)
             : new RegisterInput(key, RegisterAction.CompareAndSet, ++_nextValue, _lastSeen.GetValueOrDefault((client, key)));
         long call = _history.Call(client, input);
-        Task task = input.Action == RegisterAction.Read
-            ? _options.Wrapper?.ReadBarrierAsync(node) ?? node.ReadBarrierAsync()
-            : node.ProposeAsync(RegisterMachine.Encode(call, input));
+        Task task =
+            input.Action == RegisterAction.Read
+                ? _options.Wrapper?.ReadBarrierAsync(node) ?? node.ReadBarrierAsync()
+                : node.ProposeAsync(RegisterMachine.Encode(call, input));
         var operation = new Operation(client, call, input, task, member, member.Machine!);
         _pending.Add(operation);
         _loop.After((_mixed ? 15 : 3) * Second, () => GiveUp(operation));
@@ -77,7 +83,9 @@ public sealed partial class RaftSimulation
         bool isRead = operation.Input.Action == RegisterAction.Read;
         if (operation.Task.IsCompletedSuccessfully && (!isRead || operation.Member.Machine == operation.Machine))
         {
-            long output = isRead ? operation.Machine.Values[RegisterMachine.Key(operation.Input)] : (long)((Task<object?>)operation.Task).Result!;
+            long output = isRead
+                ? operation.Machine.Values[RegisterMachine.Key(operation.Input)]
+                : (long)((Task<object?>)operation.Task).Result!;
             _history.Return(operation.Call, output);
             _acknowledged++;
             _lastSeen[(operation.Client, operation.Input.Key)] = isRead ? output : operation.Input.Value;
@@ -132,16 +140,22 @@ public sealed partial class RaftSimulation
         return up.Length == 0 ? null : up[_random.Next(up.Length)];
     }
 
-    private SimulatedMember? Leader() => _members.Values.Where(static m => m.Node is { LeadingTerm: > 0 }).MaxBy(static m => m.Node!.LeadingTerm);
+    private SimulatedMember? Leader() =>
+        _members.Values.Where(static m => m.Node is { LeadingTerm: > 0 }).MaxBy(static m => m.Node!.LeadingTerm);
 
     private void CheckHistory()
     {
         LinearizabilityResult result = LinearizabilityChecker.Check(
-            new RegisterModel(), _history.Snapshot(), new LinearizabilityOptions { MaxStates = 500_000 });
+            new RegisterModel(),
+            _history.Snapshot(),
+            new LinearizabilityOptions { MaxStates = 500_000 }
+        );
         if (result.Verdict != LinearizabilityVerdict.Linearizable)
         {
             throw new RaftSimulationException(
-                result.Verdict == LinearizabilityVerdict.GaveUp ? "the history can be checked" : "linearizable", result.Report);
+                result.Verdict == LinearizabilityVerdict.GaveUp ? "the history can be checked" : "linearizable",
+                result.Report
+            );
         }
     }
 
@@ -176,18 +190,26 @@ public sealed partial class RaftSimulation
         if (proven == 0 || !AllHave(proven) || !AllReplaced())
         {
             string states = string.Join("; ", _members.Values.Select(Describe));
-            throw new RaftSimulationException("progress after the faults end",
-                $"{states}; members {_invariants.Members}; committed after the faults: {proven}");
+            throw new RaftSimulationException(
+                "progress after the faults end",
+                $"{states}; members {_invariants.Members}; committed after the faults: {proven}"
+            );
         }
     }
 
-    private bool AllHave(ulong index) => _invariants.Members.AllIds().All(id =>
-        !_members.TryGetValue(id, out SimulatedMember? member) || member.IsLost
-        || (member.Machine is { } machine && machine.Applied >= index && machine.Members.Equals(_invariants.Members)));
+    private bool AllHave(ulong index) =>
+        _invariants
+            .Members.AllIds()
+            .All(id =>
+                !_members.TryGetValue(id, out SimulatedMember? member)
+                || member.IsLost
+                || (member.Machine is { } machine && machine.Applied >= index && machine.Members.Equals(_invariants.Members))
+            );
 
-    private static string Describe(SimulatedMember m) => m.Node is { } node
-        ? $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}"
-        : $"{m.Id} {(m.IsLost ? "lost" : m.IsRetired ? "retired" : "down")}";
+    private static string Describe(SimulatedMember m) =>
+        m.Node is { } node
+            ? $"{m.Id} term {node.Term} leader {node.Leader} applied {node.AppliedIndex}"
+            : $"{m.Id} {(m.IsLost ? "lost" : m.IsRetired ? "retired" : "down")}";
 
     private sealed record Operation(int Client, long Call, RegisterInput Input, Task Task, SimulatedMember Member, RegisterMachine Machine);
 }

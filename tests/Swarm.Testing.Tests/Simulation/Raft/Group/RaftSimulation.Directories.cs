@@ -54,7 +54,13 @@ public sealed partial class RaftSimulation
         ulong history = _processes.Values.Select(static p => p.Start).First(static s => s is { IsDecided: true })!.Record.History;
         using (RaftDisk disk = Open(member, out _))
         {
-            var start = new MemberStart(member.Id, new Dictionary<ulong, string> { [member.Id] = AddressOf(member.Id) }, joins: true, null, _random.NextUInt64);
+            var start = new MemberStart(
+                member.Id,
+                new Dictionary<ulong, string> { [member.Id] = AddressOf(member.Id) },
+                joins: true,
+                null,
+                _random.NextUInt64
+            );
             start.Invite(history, member.Id);
             start.Record.Save(member.Files, Directory, disk, member.Id);
         }
@@ -194,13 +200,15 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private MemberReport Report(SimulatedMember member) => new(member.ConfiguredId, member.Start!.Record)
-    {
-        Leader = member.Node?.Leader ?? 0,
-        Applied = member.Machine?.Applied ?? 0,
-        Members = member.Machine is not { } machine ? [] : [.. machine.Members.AllIds()
-            .Select(id => ReportedMember.Create(machine.Members, id, AddressOf(_configuredIds[id])))],
-    };
+    private MemberReport Report(SimulatedMember member) =>
+        new(member.ConfiguredId, member.Start!.Record)
+        {
+            Leader = member.Node?.Leader ?? 0,
+            Applied = member.Machine?.Applied ?? 0,
+            Members = member.Machine is not { } machine
+                ? []
+                : [.. machine.Members.AllIds().Select(id => ReportedMember.Create(machine.Members, id, AddressOf(_configuredIds[id])))],
+        };
 
     /// <summary>A member that returned with a new id asks the leader to replace the old member, until it can vote.</summary>
     private void ReplaceLater(SimulatedMember member)
@@ -247,8 +255,10 @@ public sealed partial class RaftSimulation
             }
 
             ulong[] lost = FindLost(member, asked.Result.Configuration);
-            if ((lost.Length > 0 || asked.Result.Configuration.IsMember(member.Id))
-                && MembershipRules.Replace(asked.Result, member.Id, lost, default) is { } change)
+            if (
+                (lost.Length > 0 || asked.Result.Configuration.IsMember(member.Id))
+                && MembershipRules.Replace(asked.Result, member.Id, lost, default) is { } change
+            )
             {
                 _ = node.ChangeMembersAsync(change);
             }
@@ -289,21 +299,30 @@ public sealed partial class RaftSimulation
         ConfState members = _invariants.Members;
         if (members.Voters.Count == 0)
         {
-            return _configured.ContainsKey(member.ConfiguredId) && !_processes.Values.Any(static p => p.Start is { IsDecided: true })
+            return _configured.ContainsKey(member.ConfiguredId)
+                && !_processes.Values.Any(static p => p.Start is { IsDecided: true })
                 && (member.Start is { Record.First.Count: 0 } || _lostAfterAccepting++ == 0);
         }
 
-        ulong known = members.Voters.Where(id => id != member.Id && HasDirectory(id)).Select(id => _members[id].Shadow.Committed).DefaultIfEmpty().Max();
-        return KeepsFirst(member) && _invariants.GetMembersFrom(known)
-            .All(m => KeepsMajority(m.Voters, member) && (!m.IsJoint || KeepsMajority(m.VotersOutgoing, member)));
+        ulong known = members
+            .Voters.Where(id => id != member.Id && HasDirectory(id))
+            .Select(id => _members[id].Shadow.Committed)
+            .DefaultIfEmpty()
+            .Max();
+        return KeepsFirst(member)
+            && _invariants
+                .GetMembersFrom(known)
+                .All(m => KeepsMajority(m.Voters, member) && (!m.IsJoint || KeepsMajority(m.VotersOutgoing, member)));
     }
 
     /// <summary>
     /// Returns whether another configured member still has its directory. Otherwise all configured members would be empty, although the group
     /// has a majority of members that were added later. If those cannot be reached, nobody could know that there is a group.
     /// </summary>
-    private bool KeepsFirst(SimulatedMember next) => _processes.Values.Any(p => p != next && _configured.ContainsKey(p.ConfiguredId)
-        && _members.GetValueOrDefault(p.Id) == p && !p.IsLost && !p.IsFlipped);
+    private bool KeepsFirst(SimulatedMember next) =>
+        _processes.Values.Any(p =>
+            p != next && _configured.ContainsKey(p.ConfiguredId) && _members.GetValueOrDefault(p.Id) == p && !p.IsLost && !p.IsFlipped
+        );
 
     // A change can still be in progress: it removes a healthy voter, or adds a member that is not a voter yet. Afterwards, the lost
     // directories must also be a minority.
@@ -316,7 +335,8 @@ public sealed partial class RaftSimulation
 
     private bool HasDirectory(ulong id) => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsFlipped;
 
-    private bool AllReplaced() => !_options.LostDirectories
+    private bool AllReplaced() =>
+        !_options.LostDirectories
         || _invariants.Members.AllIds().All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
 
     /// <summary>A majority loses its directories. Then no member can have a leader, and all members must know the reason.</summary>
@@ -339,7 +359,8 @@ public sealed partial class RaftSimulation
         {
             throw new RaftSimulationException(
                 "a group without a majority of its directories stops",
-                $"{string.Join(", ", lost)} were lost, but {string.Join(", ", reported)} were reported, after {_invariants.LeaderCount - leaders} new leaders");
+                $"{string.Join(", ", lost)} were lost, but {string.Join(", ", reported)} were reported, after {_invariants.LeaderCount - leaders} new leaders"
+            );
         }
     }
 }

@@ -19,16 +19,40 @@ public sealed partial class RaftSimulation
     private int _newLeaderCrashPercent;
     private bool _newLeadersWrite;
 
-    private double DrawRate() => _mixed || !_options.Faults ? 1 : _leaseReads ? 0.905 + (0.19 * _random.NextDouble())
-        : _preVote ? 0.7 + (0.7 * _random.NextDouble()) : 0.85 + (0.3 * _random.NextDouble());
+    private double DrawRate() =>
+        _mixed || !_options.Faults ? 1
+        : _leaseReads ? 0.905 + (0.19 * _random.NextDouble())
+        : _preVote ? 0.7 + (0.7 * _random.NextDouble())
+        : 0.85 + (0.3 * _random.NextDouble());
 
     private void PlanFaults()
     {
         Action[] all =
         [
-            Kill, CutPower, LosePowerInACall, Partition, PartitionOneWay, IsolateLeader, LoseMessages, Duplicate, Spike,
-            FillDisk, FailFlush, FailDisk, SlowDisk,
-            FlipBit, DriftClock, Stall, TransferLeadership, CampaignAnywhere, ReportFalseLeaderLoss, AddOne, RemoveOne, ChangeJointly, ReorderOrNot, Burst,
+            Kill,
+            CutPower,
+            LosePowerInACall,
+            Partition,
+            PartitionOneWay,
+            IsolateLeader,
+            LoseMessages,
+            Duplicate,
+            Spike,
+            FillDisk,
+            FailFlush,
+            FailDisk,
+            SlowDisk,
+            FlipBit,
+            DriftClock,
+            Stall,
+            TransferLeadership,
+            CampaignAnywhere,
+            ReportFalseLeaderLoss,
+            AddOne,
+            RemoveOne,
+            ChangeJointly,
+            ReorderOrNot,
+            Burst,
         ];
         _kinds.AddRange(all.Where(_ => Chance(55)));
         if (_options.LostDirectories)
@@ -49,22 +73,22 @@ public sealed partial class RaftSimulation
     }
 
     private void NextFault() => _loop.After(1 + Below(2 * _meanTimeBetween), () =>
-    {
-        if (!_recovering)
         {
-            if (!_options.LostDirectories || _members.Count > 1)
+            if (!_recovering)
             {
-                _kinds[_random.Next(_kinds.Count)]();
-            }
-            else if (_loop.Now < 10 * Second && Chance(30))
-            {
-                // The members have not started yet.
-                LoseDirectory();
-            }
+                if (!_options.LostDirectories || _members.Count > 1)
+                {
+                    _kinds[_random.Next(_kinds.Count)]();
+                }
+                else if (_loop.Now < 10 * Second && Chance(30))
+                {
+                    // The members have not started yet.
+                    LoseDirectory();
+                }
 
-            NextFault();
-        }
-    });
+                NextFault();
+            }
+        });
 
     private void Fault(string kind) => _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
 

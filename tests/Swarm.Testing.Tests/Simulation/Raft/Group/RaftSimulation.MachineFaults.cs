@@ -137,14 +137,22 @@ public sealed partial class RaftSimulation
             ? !_invariants.Members.IsJoint && _invariants.Members.Voters.All(HasDirectory)
             : _members.Values.All(static m => !m.IsLost && !m.IsFlipped);
         bool quiet = isComplete && _loop.Now - _lastChange > 10 * Second;
-        if (!quiet || _invariants.Members.Voters.Count < 3 || !AllKnowTheMembers() || SelectMemberToFail() is not { } member
-            || (_options.LostDirectories && !KeepsFirst(member)))
+        if (
+            !quiet
+            || _invariants.Members.Voters.Count < 3
+            || !AllKnowTheMembers()
+            || SelectMemberToFail() is not { } member
+            || (_options.LostDirectories && !KeepsFirst(member))
+        )
         {
             return;
         }
 
         (member.FailureIn, member.PowerLossIn) = (0, 0);
-        string[] files = [.. member.Files.List("/raft").Select(static name => "/raft/" + name).Where(path => member.Files.ReadAll(path).Length > 0)];
+        string[] files =
+        [
+            .. member.Files.List("/raft").Select(static name => "/raft/" + name).Where(path => member.Files.ReadAll(path).Length > 0),
+        ];
         if (files.Length > 0)
         {
             Fault("bit flip");

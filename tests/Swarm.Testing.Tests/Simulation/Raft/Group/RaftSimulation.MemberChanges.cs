@@ -61,8 +61,13 @@ public sealed partial class RaftSimulation
         ConfState members = _invariants.Members;
         ulong[] voters = [.. members.Voters];
         ulong lost = voters.FirstOrDefault(id => !_options.LostDirectories && _members[id].IsLost);
-        if (Leader()?.Node is not { } leader || voters.Length == 0 || (lost == 0 && voters.Length <= 3)
-            || !AllReplaced() || _members.Values.Any(m => m.IsFlipped && m.Id != lost && !m.IsRetired))
+        if (
+            Leader()?.Node is not { } leader
+            || voters.Length == 0
+            || (lost == 0 && voters.Length <= 3)
+            || !AllReplaced()
+            || _members.Values.Any(m => m.IsFlipped && m.Id != lost && !m.IsRetired)
+        )
         {
             return;
         }
@@ -78,21 +83,25 @@ public sealed partial class RaftSimulation
     /// still need its vote.
     /// </summary>
     private void NoteRemoval(ulong id, Task removal) => _loop.After(Below(10 * Second), () =>
-    {
-        if (_invariants.Removed.Contains(id) && !_removed.Contains(id) && (_members[id].IsLost || AllKnowTheMembers()))
         {
-            _removed.Add(id);
-            _members[id].IsRetired = true;
-            Crash(_members[id], power: true);
-        }
-        else if (!_recovering && !_removed.Contains(id) && (_invariants.Removed.Contains(id) || !removal.IsFaulted))
-        {
-            NoteRemoval(id, removal);
-        }
-    });
+            if (_invariants.Removed.Contains(id) && !_removed.Contains(id) && (_members[id].IsLost || AllKnowTheMembers()))
+            {
+                _removed.Add(id);
+                _members[id].IsRetired = true;
+                Crash(_members[id], power: true);
+            }
+            else if (!_recovering && !_removed.Contains(id) && (_invariants.Removed.Contains(id) || !removal.IsFaulted))
+            {
+                NoteRemoval(id, removal);
+            }
+        });
 
-    private bool AllKnowTheMembers() => _invariants.Members.AllIds().All(id =>
-        _members.TryGetValue(id, out SimulatedMember? m) && (m.IsLost || m.Machine?.Members.Equals(_invariants.Members) == true));
+    private bool AllKnowTheMembers() =>
+        _invariants
+            .Members.AllIds()
+            .All(id =>
+                _members.TryGetValue(id, out SimulatedMember? m) && (m.IsLost || m.Machine?.Members.Equals(_invariants.Members) == true)
+            );
 
     private void ChangeJointly()
     {
@@ -108,8 +117,12 @@ public sealed partial class RaftSimulation
             return;
         }
 
-        if (_members.Values.Any(static m => m.IsFlipped && !m.IsRetired) || members.AllIds().Length >= 7 || members.Voters.Count < 3
-            || !AllReplaced())
+        if (
+            _members.Values.Any(static m => m.IsFlipped && !m.IsRetired)
+            || members.AllIds().Length >= 7
+            || members.Voters.Count < 3
+            || !AllReplaced()
+        )
         {
             return;
         }
@@ -119,7 +132,8 @@ public sealed partial class RaftSimulation
         ulong old = members.Voters[_random.Next(members.Voters.Count)];
         var change = new ConfChangeV2(
             [new ConfChangeSingle(ConfChangeType.RemoveNode, old), new ConfChangeSingle(ConfChangeType.AddNode, GetSpareMember())],
-            !_options.LostDirectories && Chance(30) ? ConfChangeTransition.JointExplicit : ConfChangeTransition.Auto);
+            !_options.LostDirectories && Chance(30) ? ConfChangeTransition.JointExplicit : ConfChangeTransition.Auto
+        );
         NoteRemoval(old, leader.ChangeMembersAsync(change));
     }
 }

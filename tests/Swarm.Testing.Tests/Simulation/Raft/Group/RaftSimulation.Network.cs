@@ -55,7 +55,8 @@ public sealed partial class RaftSimulation
         message = _options.Wrapper?.Sending(sender.Id, message) ?? message;
         _loop.At(Arrival(sender.Id, message.To) + Below(200 * Millisecond), () =>
         {
-            bool arrived = _members.TryGetValue(message.To, out SimulatedMember? receiver) && receiver.IsUp && Receive(receiver, message, content);
+            bool arrived =
+                _members.TryGetValue(message.To, out SimulatedMember? receiver) && receiver.IsUp && Receive(receiver, message, content);
             _loop.After(Below(20 * Millisecond), () => Report(arrived));
         });
 
@@ -122,8 +123,11 @@ public sealed partial class RaftSimulation
 
     /// <summary>Returns whether a member gets a response to a health check from another member, and knows this member.</summary>
     private bool IsHealthy(SimulatedMember member, ulong other) =>
-        _members.TryGetValue(other, out SimulatedMember? asked) && asked.IsUp && asked.StalledUntil <= _loop.Now
-        && !_network.Cut.Contains((member.Id, other)) && !_network.Cut.Contains((other, member.Id))
+        _members.TryGetValue(other, out SimulatedMember? asked)
+        && asked.IsUp
+        && asked.StalledUntil <= _loop.Now
+        && !_network.Cut.Contains((member.Id, other))
+        && !_network.Cut.Contains((other, member.Id))
         && member.Machine!.Members.AllIds().Contains(other);
 
     private void ReportHealth()
@@ -142,8 +146,7 @@ public sealed partial class RaftSimulation
         _loop.After(5 * Second, ReportHealth);
     }
 
-    private bool IsLostOnTheWay(ulong from, ulong to) =>
-        _network.Cut.Contains((from, to)) || (_network.Loss > 0 && Chance(_network.Loss));
+    private bool IsLostOnTheWay(ulong from, ulong to) => _network.Cut.Contains((from, to)) || (_network.Loss > 0 && Chance(_network.Loss));
 
     private long Arrival(ulong from, ulong to)
     {

@@ -79,9 +79,16 @@ public sealed partial class RaftSimulation
 
         return new RaftSimulationReport
         {
-            Seed = _options.Seed, Elapsed = TimeSpan.FromTicks(_loop.Now), Hash = _loop.Hash, Faults = _faults,
-            Delivered = _delivered, Acknowledged = _acknowledged, Unknown = _unknown, Committed = _invariants.LastCommitted,
-            LeaderChanges = Math.Max(0, _invariants.LeaderCount - 1), Leader = _invariants.LastLeader,
+            Seed = _options.Seed,
+            Elapsed = TimeSpan.FromTicks(_loop.Now),
+            Hash = _loop.Hash,
+            Faults = _faults,
+            Delivered = _delivered,
+            Acknowledged = _acknowledged,
+            Unknown = _unknown,
+            Committed = _invariants.LastCommitted,
+            LeaderChanges = Math.Max(0, _invariants.LeaderCount - 1),
+            Leader = _invariants.LastLeader,
             SwarmKitMembers = [.. _members.Values.Where(static m => m.IsSwarmKit).Select(static m => m.Id)],
         };
     }
@@ -89,7 +96,9 @@ public sealed partial class RaftSimulation
     internal void TraceLine(ulong member, string what)
     {
         _loop.Mix((ulong)what.Length);
-        _options.Trace?.Invoke(string.Create(CultureInfo.InvariantCulture, $"{TimeSpan.FromTicks(_loop.Now):mm\\:ss\\.ffffff} {member}: {what}"));
+        _options.Trace?.Invoke(
+            string.Create(CultureInfo.InvariantCulture, $"{TimeSpan.FromTicks(_loop.Now):mm\\:ss\\.ffffff} {member}: {what}")
+        );
     }
 
     /// <summary>Handles the end of a process: the power failed, or the process stopped itself.</summary>
@@ -166,9 +175,14 @@ public sealed partial class RaftSimulation
         Start(member);
     }
 
-    private static RaftDisk Open(SimulatedMember member, out RaftRecovery recovered) => RaftDisk.Open(
-        new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes }, new LogIdentity("simulated", member.ConfiguredId),
-        out recovered, null, member.Files);
+    private static RaftDisk Open(SimulatedMember member, out RaftRecovery recovered) =>
+        RaftDisk.Open(
+            new RaftDiskOptions { Directory = "/raft", SegmentBytes = RaftDiskOptions.MinSegmentBytes },
+            new LogIdentity("simulated", member.ConfiguredId),
+            out recovered,
+            null,
+            member.Files
+        );
 
     private void Start(SimulatedMember member)
     {
@@ -215,7 +229,8 @@ public sealed partial class RaftSimulation
         }
 
         member.Trace(
-            $"starts with term {state.HardState.Term}, vote {state.HardState.Vote}, snapshot {state.Snapshot.Index}, {state.Entries.Length} entries");
+            $"starts with term {state.HardState.Term}, vote {state.HardState.Vote}, snapshot {state.Snapshot.Index}, {state.Entries.Length} entries"
+        );
         state = _options.Wrapper?.Recovered(member.Id, state) ?? state;
         member.Shadow.Load(state);
         Compose(member, state);
@@ -236,9 +251,15 @@ public sealed partial class RaftSimulation
         var storage = new ShadowStorage(new RaftDiskStorage(member.Disk!, member.WorkQueues[3]), member.Shadow);
         member.Machine = member.IsSwarmKit ? new SwarmKitRegisterMachine(_invariants, member) : new RegisterMachine(_invariants, member);
         member.Node = new RaftNode(
-            Settings(member), state, _options.Wrapper?.Storage(member.Id, storage) ?? storage, member.Machine,
-            new SimulatedRaftTransport(this, member, member.Generation), member.Machine,
-            new RaftWorkQueues(member.WorkQueues[0], member.WorkQueues[1], member.WorkQueues[2], member.WorkQueues[3]), member.Clock);
+            Settings(member),
+            state,
+            _options.Wrapper?.Storage(member.Id, storage) ?? storage,
+            member.Machine,
+            new SimulatedRaftTransport(this, member, member.Generation),
+            member.Machine,
+            new RaftWorkQueues(member.WorkQueues[0], member.WorkQueues[1], member.WorkQueues[2], member.WorkQueues[3]),
+            member.Clock
+        );
         member.Node.Start();
         ReplaceLater(member);
     }

@@ -53,7 +53,11 @@ public sealed class RaftSimulationOptions
     {
         Check(Duration > TimeSpan.Zero, nameof(Duration), "must be more than zero");
         Check(Members is >= 0 and <= 7, nameof(Members), "must be from 0 to 7");
-        Check(SwarmKitMembers >= 0 && SwarmKitMembers <= (Members == 0 ? 3 : Members), nameof(SwarmKitMembers), "must not be more than the number of members");
+        Check(
+            SwarmKitMembers >= 0 && SwarmKitMembers <= (Members == 0 ? 3 : Members),
+            nameof(SwarmKitMembers),
+            "must not be more than the number of members"
+        );
         Check(!LostDirectories || SwarmKitMembers == 0, nameof(LostDirectories), "is not possible with SwarmKit members");
         Check(!LostMajority || LostDirectories, nameof(LostMajority), $"requires {nameof(LostDirectories)}");
     }

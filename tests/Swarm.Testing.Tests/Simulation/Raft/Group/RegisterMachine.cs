@@ -47,8 +47,11 @@ internal class RegisterMachine(RaftInvariants invariants, SimulatedMember member
             ReadOnlySpan<byte> data = entry.Data.Span;
             long read = BinaryPrimitives.ReadInt64LittleEndian(data[9..]);
             bool done = Transact(
-                ref _values, (int)read, BinaryPrimitives.ReadInt64LittleEndian(data[17..]),
-                data[8] == (byte)RegisterAction.CompareAndSet ? BinaryPrimitives.ReadInt64LittleEndian(data[25..]) : null);
+                ref _values,
+                (int)read,
+                BinaryPrimitives.ReadInt64LittleEndian(data[17..]),
+                data[8] == (byte)RegisterAction.CompareAndSet ? BinaryPrimitives.ReadInt64LittleEndian(data[25..]) : null
+            );
             answer = done ? 1L : 0L;
             hash = Mix(hash, done ? 1UL : 0);
         }
@@ -181,9 +184,7 @@ internal class RegisterMachine(RaftInvariants invariants, SimulatedMember member
             }
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }
 

@@ -24,8 +24,11 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     internal ulong Committed => _hard.Commit;
 
     /// <summary>Gets the term of an entry; 0 if the log does not contain it; null if a snapshot replaced it.</summary>
-    internal ulong? TermAt(ulong index) => index < _base ? null
-        : index == _base ? _baseTerm : index <= LastIndex ? _terms[(int)(index - _base) - 1] : 0;
+    internal ulong? TermAt(ulong index) =>
+        index < _base ? null
+        : index == _base ? _baseTerm
+        : index <= LastIndex ? _terms[(int)(index - _base) - 1]
+        : 0;
 
     internal void BeginWrite(ReadOnlySpan<Ready> batches)
     {
@@ -69,10 +72,13 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     /// <summary>Checks that a new process finds all durable data. Returns null, or a description of the missing data.</summary>
     internal string? Missing(RaftInitialState found)
     {
-        if (found.HardState.Term < _hard.Term || (found.HardState.Term == _hard.Term && _hard.Vote != 0 && found.HardState.Vote != _hard.Vote))
+        if (
+            found.HardState.Term < _hard.Term
+            || (found.HardState.Term == _hard.Term && _hard.Vote != 0 && found.HardState.Vote != _hard.Vote)
+        )
         {
-            return $"term {_hard.Term} with a vote for {_hard.Vote} was durable, but the disk has term {found.HardState.Term} and vote " +
-                $"{found.HardState.Vote}";
+            return $"term {_hard.Term} with a vote for {_hard.Vote} was durable, but the disk has term {found.HardState.Term} and vote "
+                + $"{found.HardState.Vote}";
         }
 
         if (_uncertainSnapshot)

@@ -88,9 +88,7 @@ internal sealed class SimulatedMember
         {
             work();
         }
-        catch (PowerLossException)
-        {
-        }
+        catch (PowerLossException) { }
 
         if (life == Generation && (PowerLost || Failure is not null))
         {

@@ -12,7 +12,13 @@ namespace Swarm.Networking.Gossip;
 /// <param name="Versions">The versions of the protocol.</param>
 /// <param name="Meta">Data that this protocol does not use. Docker Engines have none.</param>
 internal sealed record MemberAnnouncement(
-    string Name, IPEndPoint Address, uint Incarnation, MemberState State, ReadOnlyMemory<byte> Versions, ReadOnlyMemory<byte> Meta)
+    string Name,
+    IPEndPoint Address,
+    uint Incarnation,
+    MemberState State,
+    ReadOnlyMemory<byte> Versions,
+    ReadOnlyMemory<byte> Meta
+)
 {
     private const int MaxMeta = 512;
 
@@ -32,15 +38,29 @@ internal sealed record MemberAnnouncement(
         body.GetNumber("State") is <= (uint)MemberState.Left and var state ? Read(body, body.GetText("Name"), (MemberState)state) : null;
 
     /// <summary>Creates a message of the kind <see cref="MessageKind.Alive"/>.</summary>
-    public byte[] ToAlive() => GossipWriter.Create(
-        MessageKind.Alive,
-        ("Incarnation", Incarnation), ("Node", Name), ("Addr", Address.Address), ("Port", Address.Port), ("Meta", Meta), ("Vsn", Versions));
+    public byte[] ToAlive() =>
+        GossipWriter.Create(
+            MessageKind.Alive,
+            ("Incarnation", Incarnation),
+            ("Node", Name),
+            ("Addr", Address.Address),
+            ("Port", Address.Port),
+            ("Meta", Meta),
+            ("Vsn", Versions)
+        );
 
     /// <summary>Writes the member as a part of a list.</summary>
-    public void WriteListed(IBufferWriter<byte> output) => GossipWriter.Write(
-        output,
-        ("Name", Name), ("Addr", Address.Address), ("Port", Address.Port), ("Meta", Meta),
-        ("Incarnation", Incarnation), ("State", (int)State), ("Vsn", Versions));
+    public void WriteListed(IBufferWriter<byte> output) =>
+        GossipWriter.Write(
+            output,
+            ("Name", Name),
+            ("Addr", Address.Address),
+            ("Port", Address.Port),
+            ("Meta", Meta),
+            ("Incarnation", Incarnation),
+            ("State", (int)State),
+            ("Vsn", Versions)
+        );
 
     private static MemberAnnouncement? Read(MessageBody body, string name, MemberState state)
     {
@@ -50,13 +70,20 @@ internal sealed record MemberAnnouncement(
 
         // This member passes records on. With other versions, Docker Engines reject the complete list, or even stop with an error.
         bool hasVersions = versions is [> 0, _, _, _, _, _] && versions[0] <= versions[2] && versions[2] <= versions[1];
-        return name.Length > 0 && hasVersions && meta.Length <= MaxMeta
-            && body.GetAddress("Addr", "Port") is { } address && IsPossible(address.Address)
-                ? new MemberAnnouncement(name, address, body.GetNumber("Incarnation"), state, versions, meta)
-                : null;
+        return
+            name.Length > 0
+            && hasVersions
+            && meta.Length <= MaxMeta
+            && body.GetAddress("Addr", "Port") is { } address
+            && IsPossible(address.Address)
+            ? new MemberAnnouncement(name, address, body.GetNumber("Incarnation"), state, versions, meta)
+            : null;
     }
 
     private static bool IsPossible(IPAddress address) =>
-        !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any) && !address.Equals(IPAddress.Broadcast)
-        && !address.IsIPv6Multicast && (address.GetAddressBytes() is not [>= 224, _, _, _]);
+        !address.Equals(IPAddress.Any)
+        && !address.Equals(IPAddress.IPv6Any)
+        && !address.Equals(IPAddress.Broadcast)
+        && !address.IsIPv6Multicast
+        && (address.GetAddressBytes() is not [>= 224, _, _, _]);
 }

@@ -23,7 +23,13 @@ internal sealed class MemberList
     {
         _context = context;
         Self = new MemberAnnouncement(
-            context.Options.Name, context.Options.Address, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, ReadOnlyMemory<byte>.Empty);
+            context.Options.Name,
+            context.Options.Address,
+            1,
+            MemberState.Alive,
+            MemberAnnouncement.OwnVersions,
+            ReadOnlyMemory<byte>.Empty
+        );
         News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
     }
 
@@ -47,8 +53,7 @@ internal sealed class MemberList
     public IEnumerable<Member> Reachable => _members.Values.Where(static m => m.IsReachable);
 
     /// <summary>How long the group waits for a suspected member.</summary>
-    public TimeSpan SuspicionTime =>
-        SuspicionFactor * BroadcastQueue.CountDigits(_members.Count + 1) * _context.Options.ProbeInterval;
+    public TimeSpan SuspicionTime => SuspicionFactor * BroadcastQueue.CountDigits(_members.Count + 1) * _context.Options.ProbeInterval;
 
     public Member? Find(string name) => _members.GetValueOrDefault(name);
 
@@ -80,7 +85,8 @@ internal sealed class MemberList
 
         // A member has the same address as long as it lives. If it does not respond at the known address, that one may be wrong.
         bool isMoved = !member.Record.Address.Equals(record.Address);
-        bool isNewer = record.Incarnation > member.Record.Incarnation
+        bool isNewer =
+            record.Incarnation > member.Record.Incarnation
             || (isMoved && member.State != MemberState.Left && record.Incarnation == member.Record.Incarnation);
         if (!isNewer || IsImpossible(record.Incarnation, member.Record) || (isMoved && member.IsReachable))
         {
@@ -117,8 +123,12 @@ internal sealed class MemberList
             return;
         }
 
-        if (Find(accusation.Member) is not { } member || accusation.Incarnation < member.Record.Incarnation
-            || IsImpossible(accusation.Incarnation, member.Record) || state <= member.State)
+        if (
+            Find(accusation.Member) is not { } member
+            || accusation.Incarnation < member.Record.Incarnation
+            || IsImpossible(accusation.Incarnation, member.Record)
+            || state <= member.State
+        )
         {
             return;
         }
@@ -236,9 +246,12 @@ internal sealed class MemberList
     /// <returns>The names of the removed members.</returns>
     public IReadOnlyList<string> Forget()
     {
-        List<string> old = [.. _members.Values
-            .Where(m => m.LostAt is { } lost && _context.Now - lost > _context.Options.LostMemberTime)
-            .Select(static m => m.Name)];
+        List<string> old =
+        [
+            .. _members
+                .Values.Where(m => m.LostAt is { } lost && _context.Now - lost > _context.Options.LostMemberTime)
+                .Select(static m => m.Name),
+        ];
         old.ForEach(name => _members.Remove(name));
         return old;
     }

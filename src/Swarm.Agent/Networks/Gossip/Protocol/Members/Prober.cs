@@ -112,41 +112,59 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
 
     /// <summary>Processes a probe of this member.</summary>
     /// <returns>The response. Null if the probe is for another member: this one has the same address as an earlier member.</returns>
-    public byte[]? OnPing(MessageBody body) => body.GetText("Node") is { Length: > 0 } name && name != members.Self.Name
-        ? null : GossipWriter.Create(MessageKind.Ack, ("SeqNo", body.GetNumber("SeqNo")), ("Payload", null));
+    public byte[]? OnPing(MessageBody body) =>
+        body.GetText("Node") is { Length: > 0 } name && name != members.Self.Name
+            ? null
+            : GossipWriter.Create(MessageKind.Ack, ("SeqNo", body.GetNumber("SeqNo")), ("Payload", null));
 
     /// <summary>Probes a member for another member. Only known members are probed, so that nobody can use this member to send packets to any
     /// address.</summary>
     public void OnIndirectPing(MessageBody body, IPEndPoint from)
     {
-        if (members.Find(body.GetText("Node")) is not { } target || !target.Record.Address.Equals(body.GetAddress("Target", "Port"))
-            || _requests.Count >= MaxRequests)
+        if (
+            members.Find(body.GetText("Node")) is not { } target
+            || !target.Record.Address.Equals(body.GetAddress("Target", "Port"))
+            || _requests.Count >= MaxRequests
+        )
         {
             return;
         }
 
         uint sequence = NextSequence();
         _requests[sequence] = new Request(
-            body.GetNumber("SeqNo"), GetSource(body) ?? from, body.GetFlag("Nack"), context.Now + context.Options.ProbeTimeout);
+            body.GetNumber("SeqNo"),
+            GetSource(body) ?? from,
+            body.GetFlag("Nack"),
+            context.Now + context.Options.ProbeTimeout
+        );
         context.Send(target.Record.Address, CreatePing(sequence, target));
     }
 
     /// <summary>Gets the address to which a response must go. Null if the message does not contain it.</summary>
-    public static IPEndPoint? GetSource(MessageBody body) => body.GetNumber("SourcePort") > 0 ? body.GetAddress("SourceAddr", "SourcePort") : null;
+    public static IPEndPoint? GetSource(MessageBody body) =>
+        body.GetNumber("SourcePort") > 0 ? body.GetAddress("SourceAddr", "SourcePort") : null;
 
-    private static DateTimeOffset Earlier(DateTimeOffset? first, DateTimeOffset second) => first is { } known && known < second ? known : second;
+    private static DateTimeOffset Earlier(DateTimeOffset? first, DateTimeOffset second) =>
+        first is { } known && known < second ? known : second;
 
     private uint NextSequence() => ++_sequence;
 
-    private byte[] CreatePing(uint sequence, Member member) => GossipWriter.Create(
-        MessageKind.Ping,
-        ("SeqNo", sequence), ("Node", member.Name), ("SourceAddr", members.Self.Address.Address),
-        ("SourcePort", members.Self.Address.Port), ("SourceNode", members.Self.Name));
+    private byte[] CreatePing(uint sequence, Member member) =>
+        GossipWriter.Create(
+            MessageKind.Ping,
+            ("SeqNo", sequence),
+            ("Node", member.Name),
+            ("SourceAddr", members.Self.Address.Address),
+            ("SourcePort", members.Self.Address.Port),
+            ("SourceNode", members.Self.Name)
+        );
 
     private void RunTurn()
     {
         var probed = _probes.Values.Select(static p => p.Member.Name).ToHashSet(StringComparer.Ordinal);
-        foreach (Member doubted in members.All.Where(m => m.IsDoubted && m.IsReachable && !probed.Contains(m.Name)).Take(MaxDoubted).ToList())
+        foreach (
+            Member doubted in members.All.Where(m => m.IsDoubted && m.IsReachable && !probed.Contains(m.Name)).Take(MaxDoubted).ToList()
+        )
         {
             probed.Add(doubted.Name);
             Start(doubted);
@@ -158,8 +176,10 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         }
 
         // After a partition, both sides find each other again.
-        if (++_turns % TurnsBetweenLost == 0
-            && context.Random.Choose(members.All.Where(static m => m.LostAt is not null && m.State != MemberState.Left), 1) is [var lost])
+        if (
+            ++_turns % TurnsBetweenLost == 0
+            && context.Random.Choose(members.All.Where(static m => m.LostAt is not null && m.State != MemberState.Left), 1) is [var lost]
+        )
         {
             Start(lost);
         }
@@ -193,8 +213,15 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         byte[] ping = CreatePing(sequence, member);
 
         // A member that the group suspects learns it at once, so that it can correct it.
-        context.Send(member.Record.Address, member.State == MemberState.Alive ? ping : GossipWriter.Join(
-            [ping, new Accusation(member.Record.Incarnation, member.Name, members.Self.Name).ToMessage(MessageKind.Suspect)]));
+        context.Send(
+            member.Record.Address,
+            member.State == MemberState.Alive
+                ? ping
+                : GossipWriter.Join([
+                    ping,
+                    new Accusation(member.Record.Incarnation, member.Name, members.Self.Name).ToMessage(MessageKind.Suspect),
+                ])
+        );
     }
 
     private void AskHelpers(uint sequence, Probe probe)
@@ -202,9 +229,15 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         probe.HasHelpers = true;
         byte[] request = GossipWriter.Create(
             MessageKind.IndirectPing,
-            ("SeqNo", sequence), ("Target", probe.Member.Record.Address.Address), ("Port", probe.Member.Record.Address.Port),
-            ("Node", probe.Member.Name), ("Nack", false), ("SourceAddr", members.Self.Address.Address),
-            ("SourcePort", members.Self.Address.Port), ("SourceNode", members.Self.Name));
+            ("SeqNo", sequence),
+            ("Target", probe.Member.Record.Address.Address),
+            ("Port", probe.Member.Record.Address.Port),
+            ("Node", probe.Member.Name),
+            ("Nack", false),
+            ("SourceAddr", members.Self.Address.Address),
+            ("SourcePort", members.Self.Address.Port),
+            ("SourceNode", members.Self.Name)
+        );
         foreach (Member helper in context.Random.Choose(members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0), Helpers))
         {
             context.Send(helper.Record.Address, request);

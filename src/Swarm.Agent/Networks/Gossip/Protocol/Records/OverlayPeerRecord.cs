@@ -35,12 +35,16 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
         {
             PeerValue peer = PeerValue.Parser.ParseFrom(value.Span);
             string[] parts = peer.Address.Split('/');
-            return parts.Length == 2 && IPAddress.TryParse(parts[0], out IPAddress? address) && IPAddress.TryParse(peer.Host, out IPAddress? host)
+            return
+                parts.Length == 2
+                && IPAddress.TryParse(parts[0], out IPAddress? address)
+                && IPAddress.TryParse(peer.Host, out IPAddress? host)
                 && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int length)
                 && length <= 8 * address.GetAddressBytes().Length
-                && PhysicalAddress.TryParse(peer.Mac, out PhysicalAddress? mac) && mac.GetAddressBytes().Length == 6
-                    ? new OverlayPeerRecord(address, length, mac, host)
-                    : null;
+                && PhysicalAddress.TryParse(peer.Mac, out PhysicalAddress? mac)
+                && mac.GetAddressBytes().Length == 6
+                ? new OverlayPeerRecord(address, length, mac, host)
+                : null;
         }
         catch (InvalidProtocolBufferException)
         {
@@ -49,10 +53,11 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
     }
 
     /// <summary>Creates the value of an entry.</summary>
-    public ReadOnlyMemory<byte> ToValue() => new PeerValue
-    {
-        Address = string.Create(CultureInfo.InvariantCulture, $"{Address}/{PrefixLength}"),
-        Mac = string.Join(':', Mac.GetAddressBytes().Select(static b => b.ToString("x2", CultureInfo.InvariantCulture))),
-        Host = Host.ToString(),
-    }.ToByteArray();
+    public ReadOnlyMemory<byte> ToValue() =>
+        new PeerValue
+        {
+            Address = string.Create(CultureInfo.InvariantCulture, $"{Address}/{PrefixLength}"),
+            Mac = string.Join(':', Mac.GetAddressBytes().Select(static b => b.ToString("x2", CultureInfo.InvariantCulture))),
+            Host = Host.ToString(),
+        }.ToByteArray();
 }

@@ -44,7 +44,8 @@ internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
         try
         {
             EndpointValue endpoint = EndpointValue.Parser.ParseFrom(value.Span);
-            return endpoint.Name.Length == 0 || !IPAddress.TryParse(endpoint.Address, out IPAddress? address) ? null
+            return endpoint.Name.Length == 0 || !IPAddress.TryParse(endpoint.Address, out IPAddress? address)
+                ? null
                 : new ServiceEndpointRecord(endpoint.Name, address)
                 {
                     ServiceId = endpoint.ServiceId,
@@ -63,16 +64,17 @@ internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
     }
 
     /// <summary>Creates the value of an entry.</summary>
-    public ReadOnlyMemory<byte> ToValue() => new EndpointValue
-    {
-        Name = Name,
-        Address = Address.ToString(),
-        ServiceId = ServiceId,
-        ServiceName = ServiceName,
-        VirtualAddress = VirtualAddress?.ToString() ?? NoAddress,
-        Ports = { Ports },
-        ServiceAliases = { ServiceAliases },
-        Aliases = { Aliases },
-        IsDisabled = IsDisabled,
-    }.ToByteArray();
+    public ReadOnlyMemory<byte> ToValue() =>
+        new EndpointValue
+        {
+            Name = Name,
+            Address = Address.ToString(),
+            ServiceId = ServiceId,
+            ServiceName = ServiceName,
+            VirtualAddress = VirtualAddress?.ToString() ?? NoAddress,
+            Ports = { Ports },
+            ServiceAliases = { ServiceAliases },
+            Aliases = { Aliases },
+            IsDisabled = IsDisabled,
+        }.ToByteArray();
 }

@@ -12,7 +12,8 @@ internal sealed class MemberNetworks(GossipContext context)
     /// <summary>Whether a member belongs to a network.</summary>
     public bool Contains(string member, string network) =>
         _members.TryGetValue(member, out SortedDictionary<string, State>? networks)
-        && networks.TryGetValue(network, out State state) && state.LeftAt is null;
+        && networks.TryGetValue(network, out State state)
+        && state.LeftAt is null;
 
     /// <summary>Processes an event.</summary>
     public bool Apply(string member, string network, ulong time, bool hasLeft)
@@ -45,8 +46,12 @@ internal sealed class MemberNetworks(GossipContext context)
     {
         foreach (SortedDictionary<string, State> networks in _members.Values)
         {
-            foreach (string old in networks.Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneTime)
-                .Select(static n => n.Key).ToList())
+            foreach (
+                string old in networks
+                    .Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneTime)
+                    .Select(static n => n.Key)
+                    .ToList()
+            )
             {
                 networks.Remove(old);
             }
@@ -54,13 +59,16 @@ internal sealed class MemberNetworks(GossipContext context)
     }
 
     /// <summary>Gets all events for the exchange with another member.</summary>
-    public IEnumerable<Attachment> ToMessages() => _members.SelectMany(static m => m.Value.Select(n => new Attachment
-    {
-        Member = m.Key,
-        Network = n.Key,
-        Time = n.Value.Time,
-        HasLeft = n.Value.LeftAt is not null,
-    }));
+    public IEnumerable<Attachment> ToMessages() =>
+        _members.SelectMany(static m =>
+            m.Value.Select(n => new Attachment
+            {
+                Member = m.Key,
+                Network = n.Key,
+                Time = n.Value.Time,
+                HasLeft = n.Value.LeftAt is not null,
+            })
+        );
 
     private readonly record struct State(ulong Time, DateTimeOffset? LeftAt);
 }

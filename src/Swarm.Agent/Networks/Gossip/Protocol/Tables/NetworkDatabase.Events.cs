@@ -9,7 +9,11 @@ internal sealed partial class NetworkDatabase
     /// <summary>Processes the event that a member leaves, or is back.</summary>
     public void OnMemberEvent(MemberEvent message, ReadOnlySpan<byte> data)
     {
-        if (message.Time is 0 or > MaxTime || members.Find(message.Member) is null || _memberEvents.GetValueOrDefault(message.Member) >= message.Time)
+        if (
+            message.Time is 0 or > MaxTime
+            || members.Find(message.Member) is null
+            || _memberEvents.GetValueOrDefault(message.Member) >= message.Time
+        )
         {
             return;
         }
@@ -36,8 +40,10 @@ internal sealed partial class NetworkDatabase
         {
             OnOwnAttachment(message);
         }
-        else if (members.Find(message.Member) is { State: not MemberState.Left }
-            && Attachments.Apply(message.Member, message.Network, message.Time, message.HasLeft))
+        else if (
+            members.Find(message.Member) is { State: not MemberState.Left }
+            && Attachments.Apply(message.Member, message.Network, message.Time, message.HasLeft)
+        )
         {
             if (_networks.TryGetValue(message.Network, out NetworkTables? tables))
             {
@@ -88,24 +94,33 @@ internal sealed partial class NetworkDatabase
             return;
         }
 
-        if (known?.Time >= message.Time || !Attachments.Contains(message.Member, message.Network)
-            || (known is null && tables.Entries.Count >= context.Options.MaxEntries))
+        if (
+            known?.Time >= message.Time
+            || !Attachments.Contains(message.Member, message.Network)
+            || (known is null && tables.Entries.Count >= context.Options.MaxEntries)
+        )
         {
             return;
         }
 
         bool isDeleted = message.Change == EntryEvent.Types.Change.Deleted;
         TimeSpan remaining = GetRemainingTime(message);
-        tables.Set(new TableEntry(
-            message.Table, message.Key, message.Member, message.Time, message.Value.ToByteArray(),
-            isDeleted ? context.Now + remaining : null)
-        {
-            IsUpdate = message.Change == EntryEvent.Types.Change.Updated,
-        });
+        tables.Set(
+            new TableEntry(
+                message.Table,
+                message.Key,
+                message.Member,
+                message.Time,
+                message.Value.ToByteArray(),
+                isDeleted ? context.Now + remaining : null
+            )
+            {
+                IsUpdate = message.Change == EntryEvent.Types.Change.Updated,
+            }
+        );
 
         // The deletion of an unknown entry is old news. It is only passed on if members that were separated need it.
-        bool isNews = known is not null || !isDeleted
-            || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneTime / 6);
+        bool isNews = known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneTime / 6);
         if (isNews)
         {
             tables.OtherNews.Add(path, data.ToArray());
@@ -118,8 +133,11 @@ internal sealed partial class NetworkDatabase
     }
 
     private bool IsPossible(EntryEvent message) =>
-        message.Time is > 0 and <= MaxTime && message.Key.Length is > 0 and <= 255 && message.Table.Length is > 0 and <= 255
-        && message.Value.Length <= context.Options.MaxEntryBytes && message.Change != EntryEvent.Types.Change.Unspecified;
+        message.Time is > 0 and <= MaxTime
+        && message.Key.Length is > 0 and <= 255
+        && message.Table.Length is > 0 and <= 255
+        && message.Value.Length <= context.Options.MaxEntryBytes
+        && message.Change != EntryEvent.Types.Change.Unspecified;
 
     private TimeSpan GetRemainingTime(EntryEvent message)
     {
@@ -138,14 +156,16 @@ internal sealed partial class NetworkDatabase
                 Delete(
                     message.Network,
                     tables,
-                    new TableEntry(message.Table, message.Key, members.Self.Name, message.Time, message.Value.ToByteArray()));
+                    new TableEntry(message.Table, message.Key, members.Self.Name, message.Time, message.Value.ToByteArray())
+                );
             }
 
             return;
         }
 
         bool isSame = isDeleted
-            ? known.DeletedUntil is not null : known.DeletedUntil is null && message.Value.Span.SequenceEqual(known.Value.Span);
+            ? known.DeletedUntil is not null
+            : known.DeletedUntil is null && message.Value.Span.SequenceEqual(known.Value.Span);
         if (known.Owner == members.Self.Name && (message.Time > known.Time || (message.Time == known.Time && !isSame)) && CanCorrect())
         {
             Write(message.Network, tables, known with { Time = _time = Math.Max(_time, message.Time) + 1 });

@@ -80,26 +80,39 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     }
 
     /// <summary>Gets the entries of other members that are reachable.</summary>
-    public IReadOnlyList<GossipEntry> GetEntries(string network) => !_networks.TryGetValue(network, out NetworkTables? tables) ? [] :
-    [
-        .. tables.Entries.Where(e => e.DeletedUntil is null && e.Owner != members.Self.Name && members.IsReachable(e.Owner))
-            .Select(e => new GossipEntry(network, e.Table, e.Key, e.Value) { Owner = e.Owner }),
-    ];
+    public IReadOnlyList<GossipEntry> GetEntries(string network) =>
+        !_networks.TryGetValue(network, out NetworkTables? tables)
+            ? []
+            :
+            [
+                .. tables
+                    .Entries.Where(e => e.DeletedUntil is null && e.Owner != members.Self.Name && members.IsReachable(e.Owner))
+                    .Select(e => new GossipEntry(network, e.Table, e.Key, e.Value) { Owner = e.Owner }),
+            ];
 
     /// <summary>Gets the networks in which both this member and another one are.</summary>
     public IReadOnlyList<string> GetCommonNetworks(string member) => [.. _networks.Keys.Where(n => Attachments.Contains(member, n))];
 
     /// <summary>Creates the list of all members' networks, for the exchange with another member.</summary>
-    public byte[] CreateAttachmentList() => ToData(DataKind.AttachmentList, new AttachmentList
-    {
-        Time = _time,
-        Member = members.Self.Name,
-        Attachments =
-        {
-            _networks.Select(n => new Attachment { Network = n.Key, Time = n.Value.Time, Member = members.Self.Name }),
-            Attachments.ToMessages().Where(a => members.Find(a.Member) is { State: not MemberState.Left }),
-        },
-    });
+    public byte[] CreateAttachmentList() =>
+        ToData(
+            DataKind.AttachmentList,
+            new AttachmentList
+            {
+                Time = _time,
+                Member = members.Self.Name,
+                Attachments =
+                {
+                    _networks.Select(n => new Attachment
+                    {
+                        Network = n.Key,
+                        Time = n.Value.Time,
+                        Member = members.Self.Name,
+                    }),
+                    Attachments.ToMessages().Where(a => members.Find(a.Member) is { State: not MemberState.Left }),
+                },
+            }
+        );
 
     /// <summary>Informs all members about the networks of this member again. Members that know them ignore it.</summary>
     public void AnnounceNetworks()
@@ -110,8 +123,21 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         }
     }
 
-    public void Leave() => members.News.Add("event " + members.Self.Name, GossipWriter.CreateData(ToData(
-        DataKind.Member, new MemberEvent { Change = MemberEvent.Types.Change.Left, Time = ++_time, Member = members.Self.Name })));
+    public void Leave() =>
+        members.News.Add(
+            "event " + members.Self.Name,
+            GossipWriter.CreateData(
+                ToData(
+                    DataKind.Member,
+                    new MemberEvent
+                    {
+                        Change = MemberEvent.Types.Change.Left,
+                        Time = ++_time,
+                        Member = members.Self.Name,
+                    }
+                )
+            )
+        );
 
     /// <summary>Creates a message with all entries of some networks.</summary>
     /// <param name="networks">The networks.</param>
@@ -124,9 +150,12 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         int space = MaxSyncBytes;
 
         // If there are too many entries, the others get the own entries from this member, and the remaining entries from their owners.
-        foreach ((string network, TableEntry entry) in networks.Where(_networks.ContainsKey)
-            .SelectMany(n => _networks[n].Entries.Select(e => (Network: n, Entry: e)))
-            .OrderBy(e => e.Entry.Owner == members.Self.Name ? 0 : 1))
+        foreach (
+            (string network, TableEntry entry) in networks
+                .Where(_networks.ContainsKey)
+                .SelectMany(n => _networks[n].Entries.Select(e => (Network: n, Entry: e)))
+                .OrderBy(e => e.Entry.Owner == members.Self.Name ? 0 : 1)
+        )
         {
             byte[] data = ToData(network, entry);
             space -= data.Length;
@@ -138,14 +167,17 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             batch.Items.Add(new Batch.Types.Item { Data = UnsafeByteOperations.UnsafeWrap(data) });
         }
 
-        return ToData(DataKind.TableSync, new TableSync
-        {
-            Time = request + 1 ?? ++_time,
-            IsRequest = request is null,
-            Member = members.Self.Name,
-            Networks = { networks },
-            Data = UnsafeByteOperations.UnsafeWrap(ToData(DataKind.Batch, batch)),
-        });
+        return ToData(
+            DataKind.TableSync,
+            new TableSync
+            {
+                Time = request + 1 ?? ++_time,
+                IsRequest = request is null,
+                Member = members.Self.Name,
+                Networks = { networks },
+                Data = UnsafeByteOperations.UnsafeWrap(ToData(DataKind.Batch, batch)),
+            }
+        );
     }
 
     /// <summary>Returns whether a response to a request with this time is possible.</summary>
@@ -199,17 +231,25 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             string path = TableEntry.ToPath(entry.Table, entry.Key);
             paths.Add(path);
             TableEntry? known = tables.Find(path);
-            if (known is not { DeletedUntil: null } || known.Owner != members.Self.Name || !known.Value.Span.SequenceEqual(entry.Value.Span))
+            if (
+                known is not { DeletedUntil: null }
+                || known.Owner != members.Self.Name
+                || !known.Value.Span.SequenceEqual(entry.Value.Span)
+            )
             {
                 Write(
                     network,
                     tables,
-                    new TableEntry(entry.Table, entry.Key, members.Self.Name, NextTime(known), entry.Value) { IsUpdate = entry.IsUpdate });
+                    new TableEntry(entry.Table, entry.Key, members.Self.Name, NextTime(known), entry.Value) { IsUpdate = entry.IsUpdate }
+                );
             }
         }
 
-        foreach (TableEntry deleted in tables.Entries
-            .Where(e => e.Owner == members.Self.Name && e.DeletedUntil is null && !paths.Contains(e.Path)).ToList())
+        foreach (
+            TableEntry deleted in tables
+                .Entries.Where(e => e.Owner == members.Self.Name && e.DeletedUntil is null && !paths.Contains(e.Path))
+                .ToList()
+        )
         {
             Delete(network, tables, deleted);
         }
@@ -217,8 +257,8 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
 
     private ulong NextTime(TableEntry? known) => _time = Math.Max(_time, known?.Time ?? 0) + 1;
 
-    private void Delete(string network, NetworkTables tables, TableEntry entry) => Write(
-        network, tables, entry with { Time = NextTime(entry), DeletedUntil = context.Now + context.Options.TombstoneTime });
+    private void Delete(string network, NetworkTables tables, TableEntry entry) =>
+        Write(network, tables, entry with { Time = NextTime(entry), DeletedUntil = context.Now + context.Options.TombstoneTime });
 
     private void Write(string network, NetworkTables tables, TableEntry entry)
     {
@@ -226,26 +266,39 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         tables.OwnNews.Add(entry.Path, ToData(network, entry));
     }
 
-    private void Announce(string network, ulong time, bool hasLeft) => members.News.Add(
-        $"network {network} {members.Self.Name}",
-        GossipWriter.CreateData(ToData(DataKind.Attachment, new AttachmentEvent
-        {
-            Change = hasLeft ? AttachmentEvent.Types.Change.Left : AttachmentEvent.Types.Change.Joined,
-            Time = time,
-            Member = members.Self.Name,
-            Network = network,
-        })));
+    private void Announce(string network, ulong time, bool hasLeft) =>
+        members.News.Add(
+            $"network {network} {members.Self.Name}",
+            GossipWriter.CreateData(
+                ToData(
+                    DataKind.Attachment,
+                    new AttachmentEvent
+                    {
+                        Change = hasLeft ? AttachmentEvent.Types.Change.Left : AttachmentEvent.Types.Change.Joined,
+                        Time = time,
+                        Member = members.Self.Name,
+                        Network = network,
+                    }
+                )
+            )
+        );
 
-    private byte[] ToData(string network, TableEntry entry) => ToData(DataKind.Entry, new EntryEvent
-    {
-        Change = entry.DeletedUntil is not null ? EntryEvent.Types.Change.Deleted
-            : entry.IsUpdate ? EntryEvent.Types.Change.Updated : EntryEvent.Types.Change.Created,
-        Time = entry.Time,
-        Member = entry.Owner,
-        Network = network,
-        Table = entry.Table,
-        Key = entry.Key,
-        Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
-        RemainingSeconds = entry.DeletedUntil is { } until ? Math.Max(1, (int)(until - context.Now).TotalSeconds) : 0,
-    });
+    private byte[] ToData(string network, TableEntry entry) =>
+        ToData(
+            DataKind.Entry,
+            new EntryEvent
+            {
+                Change =
+                    entry.DeletedUntil is not null ? EntryEvent.Types.Change.Deleted
+                    : entry.IsUpdate ? EntryEvent.Types.Change.Updated
+                    : EntryEvent.Types.Change.Created,
+                Time = entry.Time,
+                Member = entry.Owner,
+                Network = network,
+                Table = entry.Table,
+                Key = entry.Key,
+                Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
+                RemainingSeconds = entry.DeletedUntil is { } until ? Math.Max(1, (int)(until - context.Now).TotalSeconds) : 0,
+            }
+        );
 }

@@ -55,7 +55,13 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
 /// </param>
 /// <param name="DeletedUntil">For a deleted entry: how long it must be remembered. Otherwise null.</param>
 internal sealed record TableEntry(
-    string Table, string Key, string Owner, ulong Time, ReadOnlyMemory<byte> Value, DateTimeOffset? DeletedUntil = null)
+    string Table,
+    string Key,
+    string Owner,
+    ulong Time,
+    ReadOnlyMemory<byte> Value,
+    DateTimeOffset? DeletedUntil = null
+)
 {
     /// <summary>Whether the entry was sent as an update.</summary>
     public bool IsUpdate { get; init; }

@@ -63,8 +63,10 @@ internal static class GossipReader
         var parts = new List<ReadOnlyMemory<byte>>(count);
         for (int i = 0; i < count; i++)
         {
-            int length = at <= content.Length
-                ? BinaryPrimitives.ReadUInt16BigEndian(content.Span[(1 + (GossipWriter.PartOverhead * i))..]) : int.MaxValue;
+            int length =
+                at <= content.Length
+                    ? BinaryPrimitives.ReadUInt16BigEndian(content.Span[(1 + (GossipWriter.PartOverhead * i))..])
+                    : int.MaxValue;
             if (length > content.Length - at)
             {
                 throw new InvalidDataException("a compound message is not complete");

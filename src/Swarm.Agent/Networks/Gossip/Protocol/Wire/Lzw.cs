@@ -65,10 +65,15 @@ internal static class Lzw
                 (starts[next], lengths[next]) = (written - lastLength, lastLength + 1);
             }
 
-            int length = code < ClearCode ? 1 : code < next || (isNew && code == next) ? lengths[code] : 0;
+            int length =
+                code < ClearCode ? 1
+                : code < next || (isNew && code == next) ? lengths[code]
+                : 0;
             if (length == 0 || written + length > maxBytes)
             {
-                throw new InvalidDataException(length == 0 ? "compressed data is damaged" : $"compressed data has more than {maxBytes} bytes");
+                throw new InvalidDataException(
+                    length == 0 ? "compressed data is damaged" : $"compressed data has more than {maxBytes} bytes"
+                );
             }
 
             if (written + length > output.Length)

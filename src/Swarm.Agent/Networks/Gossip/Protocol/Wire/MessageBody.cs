@@ -67,7 +67,9 @@ internal sealed class MessageBody
     public string GetText(string name)
     {
         ReadOnlyMemory<byte> bytes = GetBytes(name);
-        return bytes.Length <= MaxText ? Encoding.UTF8.GetString(bytes.Span) : throw new InvalidDataException($"{name} has {bytes.Length} bytes");
+        return bytes.Length <= MaxText
+            ? Encoding.UTF8.GetString(bytes.Span)
+            : throw new InvalidDataException($"{name} has {bytes.Length} bytes");
     }
 
     /// <summary>Gets bytes. Empty if the field is missing.</summary>
@@ -108,5 +110,7 @@ internal sealed class MessageBody
     }
 
     private static ReadOnlyMemory<byte> ToMemory(ReadOnlySequence<byte>? bytes) =>
-        bytes is not { } some ? default : some.IsSingleSegment ? some.First : some.ToArray();
+        bytes is not { } some ? default
+        : some.IsSingleSegment ? some.First
+        : some.ToArray();
 }

@@ -149,8 +149,15 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
 
             foreach (string network in member.Networks)
             {
-                string[] content = [.. Running.Where(m => m != member && m.Networks.Contains(network)).SelectMany(static m => m.Entries)
-                    .Where(e => e.NetworkId == network).Select(SimulatedMember.Describe).Order(StringComparer.Ordinal)];
+                string[] content =
+                [
+                    .. Running
+                        .Where(m => m != member && m.Networks.Contains(network))
+                        .SelectMany(static m => m.Entries)
+                        .Where(e => e.NetworkId == network)
+                        .Select(SimulatedMember.Describe)
+                        .Order(StringComparer.Ordinal),
+                ];
                 string[] known = [.. member.Machine.GetEntries(network).Select(SimulatedMember.Describe).Order(StringComparer.Ordinal)];
                 if (!known.SequenceEqual(content))
                 {
@@ -169,7 +176,8 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
 
     private TimeSpan Delay() => MaxDelay * _random.NextDouble();
 
-    private bool IsConnected(SimulatedMember from, SimulatedMember to) => Sides.GetValueOrDefault(from.Number) == Sides.GetValueOrDefault(to.Number);
+    private bool IsConnected(SimulatedMember from, SimulatedMember to) =>
+        Sides.GetValueOrDefault(from.Number) == Sides.GetValueOrDefault(to.Number);
 
     private SimulatedMember? Find(IPEndPoint address) => Running.FirstOrDefault(m => m.Address.Equals(address));
 
@@ -235,34 +243,37 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
     }
 
     private void Deliver(IPEndPoint to, IPEndPoint from, byte[] message) => After(Delay(), () =>
-    {
-        if (Find(to) is { } receiver)
         {
-            receiver.Machine!.OnPacket(MayDamage(message), from, Now);
-            Execute(receiver);
-        }
-    });
-
-    private void Connect(SimulatedMember from, GossipMachine machine, GossipOutput.Connect connect) => After(Delay(), () =>
-    {
-        SimulatedMember[] others = [.. Running.Where(m => m != from && IsConnected(from, m))];
-        SimulatedMember? to = !connect.To.Equals(Manager) ? Find(connect.To) : others.Length > 0 ? others[_random.Next(others.Length)] : from;
-        ReadOnlyMemory<byte>? response = null;
-        if (to?.Machine is not null && IsConnected(from, to) && _random.Next(100) >= Loss)
-        {
-            response = to.Machine.OnStream(MayDamage(connect.Message.ToArray()), Now) ?? ReadOnlyMemory<byte>.Empty;
-            Execute(to);
-        }
-
-        After(response is null ? connect.Timeout : Delay(), () =>
-        {
-            if (from.Machine == machine)
+            if (Find(to) is { } receiver)
             {
-                machine.OnConnectionEnded(connect.Id, response, Now);
-                Execute(from);
+                receiver.Machine!.OnPacket(MayDamage(message), from, Now);
+                Execute(receiver);
             }
         });
-    });
+
+    private void Connect(SimulatedMember from, GossipMachine machine, GossipOutput.Connect connect) => After(Delay(), () =>
+        {
+            SimulatedMember[] others = [.. Running.Where(m => m != from && IsConnected(from, m))];
+            SimulatedMember? to =
+                !connect.To.Equals(Manager) ? Find(connect.To)
+                : others.Length > 0 ? others[_random.Next(others.Length)]
+                : from;
+            ReadOnlyMemory<byte>? response = null;
+            if (to?.Machine is not null && IsConnected(from, to) && _random.Next(100) >= Loss)
+            {
+                response = to.Machine.OnStream(MayDamage(connect.Message.ToArray()), Now) ?? ReadOnlyMemory<byte>.Empty;
+                Execute(to);
+            }
+
+            After(response is null ? connect.Timeout : Delay(), () =>
+            {
+                if (from.Machine == machine)
+                {
+                    machine.OnConnectionEnded(connect.Id, response, Now);
+                    Execute(from);
+                }
+            });
+        });
 
     private byte[] MayDamage(byte[] message)
     {

@@ -32,6 +32,9 @@ internal sealed class SimulatedMember(int number)
 
     public static string Describe(GossipEntry entry) => $"{entry.Key}={Encoding.UTF8.GetString(entry.Value.Span)}";
 
-    public override string ToString() => Machine is null ? $"{Name} off" : $"{Name} sees " + string.Join(
-        ' ', Machine.Members.Select(static m => m.Name + (m.IsReachable ? "" : "!") + (m.IsSuspected ? "?" : "")));
+    public override string ToString() =>
+        Machine is null
+            ? $"{Name} off"
+            : $"{Name} sees "
+                + string.Join(' ', Machine.Members.Select(static m => m.Name + (m.IsReachable ? "" : "!") + (m.IsSuspected ? "?" : "")));
 }
