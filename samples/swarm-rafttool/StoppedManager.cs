@@ -52,7 +52,7 @@ internal sealed class StoppedManager : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no raft data in {full} (no directory 'raft'). Set the state directory of a manager " + "with --state-dir"
+                $"there is no raft data in {full} (no directory 'raft'). Set the state directory of a manager with --state-dir"
             );
         }
 

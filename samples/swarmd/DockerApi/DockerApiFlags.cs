@@ -33,7 +33,7 @@ internal static class DockerApiFlags
     private static readonly Option<string> Certificates = new("--docker-api-certs")
     {
         Description =
-            "Directory with ca.pem, cert.pem and key.pem for tcp:// addresses of --docker-api. " + "Clients need a certificate of ca.pem",
+            "Directory with ca.pem, cert.pem and key.pem for tcp:// addresses of --docker-api. Clients need a certificate of ca.pem",
         DefaultValueFactory = static _ => "",
     };
 

@@ -155,7 +155,7 @@ internal static partial class BackupLog
     [LoggerMessage(
         EventId = 241,
         Level = LogLevel.Warning,
-        Message = "{Caller} restored a backup: " + "{Restored} objects were created, {Present} objects already existed"
+        Message = "{Caller} restored a backup: {Restored} objects were created, {Present} objects already existed"
     )]
     public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present);
 }

@@ -252,7 +252,7 @@ public sealed partial class RaftDisk
         if (snapshot.Index < _log.Mark.Index)
         {
             throw new ArgumentException(
-                $"a snapshot that ends at entry {snapshot.Index} cannot replace a newer snapshot up to entry " + $"{_log.Mark.Index}.",
+                $"a snapshot that ends at entry {snapshot.Index} cannot replace a newer snapshot up to entry {_log.Mark.Index}.",
                 nameof(snapshot)
             );
         }

@@ -192,7 +192,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         {
             CallerRole.ReadOnlyClient => "a client that may only read",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
-                "a worker. A program on a worker needs a client file for " + "this. To create it, run on a manager: swarmctl client create",
+                "a worker. A program on a worker needs a client file for this. To create it, run on a manager: swarmctl client create",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
                 + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
             _ => $"a {role.ToString().ToLowerInvariant()}",

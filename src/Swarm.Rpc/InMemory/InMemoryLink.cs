@@ -337,7 +337,7 @@ internal sealed class InMemoryLink
             (Peer, serverCredentials) = Listener is not { } listener
                 ? throw new SwarmException(
                     SwarmErrorCode.Unavailable,
-                    $"cannot connect to {address}: " + "nothing listens there. Check the address and that the manager is running."
+                    $"cannot connect to {address}: nothing listens there. Check the address and that the manager is running."
                 )
                 : listener.Accept(certificate, Client.Host);
         }

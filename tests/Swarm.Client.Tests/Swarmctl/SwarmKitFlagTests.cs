@@ -13,7 +13,7 @@ public sealed class SwarmKitFlagTests
     [InlineData("cluster unlock-key", "")]
     [InlineData(
         "cluster update",
-        "--autolock --certexpiry --heartbeatperiod --log-driver --log-opt --rotate-join-token --rotate-unlock-key " + "--taskhistory"
+        "--autolock --certexpiry --heartbeatperiod --log-driver --log-opt --rotate-join-token --rotate-unlock-key --taskhistory"
     )]
     [InlineData("config create", "-f --file")]
     [InlineData("config inspect", "")]

@@ -128,7 +128,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         Assert.True(Minutes is null || longest < MaxDelay, $"a proposal took {longest}");
         Assert.True(
             machine.AppliedMeanwhile > machine.Snapshots,
-            $"{machine.AppliedMeanwhile} entries were applied during " + $"{machine.Snapshots} snapshots"
+            $"{machine.AppliedMeanwhile} entries were applied during {machine.Snapshots} snapshots"
         );
         Assert.All(samples, static s => Assert.True(s is { Heap: < MaxHeap, Resident: < MaxResident, Disk: < MaxDisk }, s.ToString()));
         if (time >= TimeSpan.FromMinutes(2))

@@ -247,7 +247,7 @@ internal sealed class RandomGroup
             int number = int.Parse(Encoding.UTF8.GetString(read.Context.Span), CultureInfo.InvariantCulture);
             Assert.True(
                 read.Index >= _reads[number],
-                $"member {at + 1} may read at {read.Index}, but {_reads[number]} was committed " + "when the read was requested"
+                $"member {at + 1} may read at {read.Index}, but {_reads[number]} was committed when the read was requested"
             );
             Counts = Counts with { Reads = Counts.Reads + 1 };
         }

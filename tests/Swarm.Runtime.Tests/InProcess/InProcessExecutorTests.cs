@@ -204,7 +204,7 @@ public sealed class InProcessExecutorTests
     [Theory]
     [InlineData(
         "missing",
-        "no work named 'missing' is registered in the program that runs this node. " + "Call InProcessExecutor.Register with this name."
+        "no work named 'missing' is registered in the program that runs this node. Call InProcessExecutor.Register with this name."
     )]
     public void Prepare_UnknownWork_SaysSo(string work, string reason)
     {

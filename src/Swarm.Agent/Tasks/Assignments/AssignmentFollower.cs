@@ -111,7 +111,7 @@ internal sealed partial class AssignmentFollower(
         EventId = 101,
         EventName = "AssignmentsGap",
         Level = LogLevel.Warning,
-        Message = "Assignments have a gap: the next message applies to '{Got}', expected '{Expected}'. " + "The agent opens a new stream."
+        Message = "Assignments have a gap: the next message applies to '{Got}', expected '{Expected}'. The agent opens a new stream."
     )]
     private static partial void LogGap(ILogger logger, string expected, string got);
 }

@@ -30,7 +30,7 @@ internal sealed class ManagerMembership : IManagerMembership
     private const ulong MaxMissingEntries = 1000;
 
     private const string NoQuorum =
-        "after this change, too few managers would be reachable for a majority. " + "First restart the managers that are not reachable";
+        "after this change, too few managers would be reachable for a majority. First restart the managers that are not reachable";
 
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
     private readonly StoreWriter _writer;

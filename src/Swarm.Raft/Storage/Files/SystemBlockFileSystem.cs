@@ -130,7 +130,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
                 DiskOperation.Lock,
                 path,
                 0,
-                $"{e.Reason}. The directory is already in use, by this process or by another one. Stop " + "the other user first",
+                $"{e.Reason}. The directory is already in use, by this process or by another one. Stop the other user first",
                 e.ErrorNumber,
                 e
             );

@@ -111,7 +111,7 @@ internal sealed class WriteAheadLog : IDisposable
             if (last > lastIndex || last < snapshotIndex || last == ulong.MaxValue)
             {
                 throw new ArgumentException(
-                    $"entry {entries[0].Index} cannot be appended: the log ends at {lastIndex}, and its snapshot at " + $"{snapshotIndex}.",
+                    $"entry {entries[0].Index} cannot be appended: the log ends at {lastIndex}, and its snapshot at {snapshotIndex}.",
                     nameof(entries)
                 );
             }

@@ -237,7 +237,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "this is not a node certificate: " + "its subject must have O (cluster), OU (swarm-manager or swarm-worker) and CN (node)"
+                "this is not a node certificate: its subject must have O (cluster), OU (swarm-manager or swarm-worker) and CN (node)"
             );
         }
 

@@ -107,7 +107,7 @@ internal sealed class RaftInvariants
         {
             throw new RaftSimulationException(
                 "state machine safety",
-                $"{member} applies {entry}, but another member applied an entry " + $"of term {term} there"
+                $"{member} applies {entry}, but another member applied an entry of term {term} there"
             );
         }
 
@@ -198,7 +198,7 @@ internal sealed class RaftInvariants
         {
             throw new RaftSimulationException(
                 "equal members",
-                $"{member} has the members {members} at entry {index}, but another " + $"member has {_members[index]}"
+                $"{member} has the members {members} at entry {index}, but another member has {_members[index]}"
             );
         }
 
