@@ -14,7 +14,7 @@
 # You can combine --once with --embedded, --docker, --docker-cli, --managers, --mesh and --balancer.
 set -uo pipefail
 root=$(cd "$(dirname "$0")" && pwd)
-cd "$root"
+cd "$root" || exit 1
 . eng/need.sh
 
 once=no build_only=no compile=yes executor=process managers=1 mesh=no balancer=no docker_cli=no embedded=no
@@ -83,7 +83,7 @@ show_embedded() {
     build_with_dotnet benchmarks/Scenarios || { echo "Error: benchmarks/Scenarios does not build. See the errors above." >&2; exit 1; }
   fi
   [ $once = yes ] && mode=once || mode=stay
-  exec artifacts/bin/Scenarios/release/Scenarios failover "$root/artifacts/bin/EmbeddedHost/release/EmbeddedHost" $mode
+  exec artifacts/bin/Scenarios/release/Scenarios failover "$root/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "$mode"
 }
 
 [ $embedded = no ] || show_embedded

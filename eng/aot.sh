@@ -3,7 +3,7 @@
 # For each program, it prints whether it works, and the compiler's warnings about its dependencies. At the end, it prints the processor time of
 # "swarmctl node ls". The exit code is 0 if both programs work and swarmctl has no warnings.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 help_if_requested "$@"
 need_native "$architecture_here" || exit 1

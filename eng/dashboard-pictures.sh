@@ -7,7 +7,7 @@ help_if_requested "$@"
 need_dotnet
 need_browser
 build_with_dotnet tests/Swarm.DashboardPage.Tests
-artifacts/bin/Swarm.DashboardPage.Tests/release/Swarm.DashboardPage.Tests -noColor -class '*PictureTests'
+artifacts/bin/Swarm.DashboardPage.Tests/release/Swarm.DashboardPage.Tests --filter-trait Level=Long --filter-class '*PictureTests'
 mkdir -p docs/pictures
 cp artifacts/dashboard/dashboard-*.png docs/pictures/
 ls -l docs/pictures

@@ -7,7 +7,7 @@
 #   speed      latency and throughput between two hosts, beside Docker's own overlay network
 #   takeover   our manager replaces the manager of a Docker swarm: no task restarts, and no request to a published port fails
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 help_if_requested "$@"
 root=$PWD

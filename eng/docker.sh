@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Functions for scripts that use Docker Engines: requests, the image for tests, several connected hosts, and the docker command.
+# shellcheck disable=SC2034,SC2154 # These functions share root, state and launch with eng/tour.sh and the script that uses both.
 
 # ---- requests, and a small image from Debian's busybox-static
 

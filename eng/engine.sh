@@ -18,7 +18,7 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/need.sh"
 . "$here/docker.sh"
 temp=${TMPDIR:-/tmp}
-name=engine live=no size= driver= label= machine=no commanded=no inside= all=("$@")
+name=engine live=no size='' driver='' label='' machine=no commanded=no inside='' all=("$@")
 current=$(dirname "$here")/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
 if [ -d "$current" ] && [ "${SWARM_ENGINE:-}" != installed ] && [ -z "${KERNEL_LAB:-}" ]; then
   drivers=(overlayfs native) settings='{"features":{"containerd-snapshotter":true}}'

@@ -9,7 +9,7 @@ cd "$(dirname "$0")/.."
 . eng/need.sh
 export SWARM_FUZZ_INPUTS=${2:-10000000}
 
-fuzz_dns() { build_and_run tests/Swarm.Networking.Tests -noColor -class '*DnsFuzzTests'; }
-fuzz_netlink() { build_and_run tests/Swarm.Networking.Tests -noColor -class '*NetlinkFuzzTests'; }
+fuzz_dns() { build_and_test tests/Swarm.Networking.Tests --filter-class '*DnsFuzzTests'; }
+fuzz_netlink() { build_and_test tests/Swarm.Networking.Tests --filter-class '*NetlinkFuzzTests'; }
 
 run_named fuzz "$@"

@@ -17,9 +17,9 @@ cache=$root/artifacts/images/$(cksum <"$0" | cut -d' ' -f1) # a new version of t
 declare -A needs=()
 read_packages() {
   local package library
-  packages=$(apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts --no-breaks --no-replaces --no-enhances nginx redis-server postgresql)
+  dependencies=$(apt-cache depends --recurse --no-recommends --no-suggests --no-conflicts --no-breaks --no-replaces --no-enhances nginx redis-server postgresql)
   while read -r package library; do needs[$package]+=" $library"; done < <(
-    awk '/^[^ ]/ { package = $1 } $1 ~ /Depends:$/ && $2 ~ /^z?lib/ && $2 !~ /^libllvm/ { print package, $2 }' <<<"$packages")
+    awk '/^[^ ]/ { package = $1 } $1 ~ /Depends:$/ && $2 ~ /^z?lib/ && $2 !~ /^libllvm/ { print package, $2 }' <<<"$dependencies")
   [ ${#needs[@]} -gt 0 ]
 }
 
@@ -55,7 +55,7 @@ unpack() {
   rm -rf "$debs"
   printf '%s\n' root:x:0:0::/:/bin/sh www-data:x:33:33::/:/bin/sh postgres:x:999:999::/tmp:/bin/sh nobody:x:65534:65534::/:/bin/sh >"$files/etc/passwd"
   printf '%s\n' root:x:0: www-data:x:33: postgres:x:999: nogroup:x:65534: >"$files/etc/group"
-  return $code
+  return "$code"
 }
 
 make_nginx() { # DIRECTORY
@@ -85,7 +85,7 @@ make_redis() { unpack "$1" redis-server redis-tools; }
 
 make_postgres() { # DIRECTORY
   local version program
-  version=$(grep -m 1 -oE '^postgresql-[0-9]+$' <<<"$packages" | cut -d- -f2)
+  version=$(grep -m 1 -oE '^postgresql-[0-9]+$' <<<"$dependencies" | cut -d- -f2)
   unpack "$1" "postgresql-$version" "postgresql-client-$version" || return 1
   for program in "$1/usr/lib/postgresql/$version"/bin/*; do ln -sf "../lib/postgresql/$version/bin/${program##*/}" "$1/usr/bin/" || return 1; done
   # A new volume gets the mode of this directory.

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the network tests that need IPVS under a separate kernel that has it. ./test.sh runs only the fast ones (--short).
-# usage: eng/kernel-tests.sh [--own-kernel] [--short] [ARGUMENT...]      the test program receives the arguments, for example -class '*DrainTests'
+# Runs the network tests that need IPVS under a separate kernel that has it. ./test.sh --smoke and --all use this script.
+# usage: eng/kernel-tests.sh [--own-kernel] [--no-build] [ARGUMENT...]
+# The test program receives the arguments, for example --filter-class '*DrainTests'. Without --filter-trait, the tests of all levels run.
 # Debian's User-Mode Linux lacks the parts of nftables that keep the addresses of clients. --own-kernel uses a kernel that has them, too. The first run
 # builds it from Debian's linux-source-6.1 in a few minutes, into ~/.cache/swarm-kernel-lab.
 set -euo pipefail
@@ -45,19 +46,13 @@ build_kernel() (
 
 if [ "${1:-}" = --own-kernel ]; then
   shift
-  export KERNEL_LAB_MODULES=${XDG_CACHE_HOME:-$HOME/.cache}/swarm-kernel-lab/$(cksum <<<"$kernel_options" | cut -d ' ' -f 1)
-  export KERNEL_LAB_LINUX=$KERNEL_LAB_MODULES/linux
+  KERNEL_LAB_MODULES=${XDG_CACHE_HOME:-$HOME/.cache}/swarm-kernel-lab/$(cksum <<<"$kernel_options" | cut -d ' ' -f 1)
+  export KERNEL_LAB_MODULES KERNEL_LAB_LINUX=$KERNEL_LAB_MODULES/linux
   need nftables nft
   [ -x "$KERNEL_LAB_LINUX" ] || build_kernel "$KERNEL_LAB_MODULES"
 fi
 tests=artifacts/bin/Swarm.Kernel.Tests/release/Swarm.Kernel.Tests
-if [ "${1:-}" = --short ]; then
-  shift
-  # These tests start many programs, and this kernel has only one slow CPU. ./test.sh runs them on the machine's own kernel, where nftables balances.
-  set -- -class- '*HistoryTests' -class- '*KilledProgramTests' -class- '*RepairTests' -class- '*DrainTests' -class- '*NetworkingDocumentTests' \
-    -class- '*TunnelAttackTests' -method- '*ClientAddressTests.KeptAddress_*' -method- '*OnDemandTests.Clients_*' "$@"
-else
-  dotnet build tests/Swarm.Kernel.Tests -c Release -v:q -nologo -clp:ErrorsOnly
-fi
-# One test redirects names with nftables, which this kernel does not have.
-exec eng/kernel-lab.sh -m 2G -t 7200 -- "$tests" -noColor -showLiveOutput -method- '*.TaskWithADnsServerOfAnotherProgram_FindsTheNamesOfBoth' "$@"
+if [ "${1:-}" = --no-build ]; then shift; else build_with_dotnet tests/Swarm.Kernel.Tests; fi
+[[ " $* " == *" --filter-trait "* ]] || set -- --filter-trait 'Level=*' "$@"
+# One test redirects names with nftables, which this kernel does not have. It runs on the machine's own kernel, in Swarm.Networking.Tests.
+exec eng/kernel-lab.sh -m 2G -t 7200 -- "$tests" --filter-not-method '*.TaskWithADnsServerOfAnotherProgram_FindsTheNamesOfBoth' "$@"

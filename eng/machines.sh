@@ -3,7 +3,6 @@
 # bridge connects them, and they have no access to other networks. The first run downloads Debian into artifacts/machines. Needs root.
 #
 #   eng/machines.sh NAME...     starts machines with these names. They run until you press Ctrl-C, or until the standard input ends
-#   eng/machines.sh --prepare   only downloads Debian
 #
 # The script prints the file of the network from which you can reach the machines, the SSH key of their user admin, and their addresses. The last
 # line is `ready`. Nothing that you change on a machine is stored on disk.
@@ -15,7 +14,7 @@ image=$folder/debian key=$folder/key
 network=198.18.1 # the machines have the addresses .1, .2 and so on. Only tests of networks use this range (RFC 2544).
 limit=300        # the maximum time in seconds until a machine accepts a connection
 mirror=${SWARM_DEBIAN_MIRROR:-http://deb.debian.org/debian}
-packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates
+debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates
 
 case "${1:-}" in
   '') echo "Error: the names of the machines are missing; see --help." >&2; exit 2 ;;
@@ -29,7 +28,7 @@ create_image() {
   rm -rf "$image" "$new" "$key" "$key.pub"
   # Without DPKG_FORCE, dpkg would wait for the disk after each package.
   # If debootstrap is interrupted, it leaves file systems mounted. In their own namespace, they disappear with it.
-  if ! DPKG_FORCE=unsafe-io attended unshare --mount debootstrap --variant=minbase --include="$packages" bookworm "$new" "$mirror" \
+  if ! DPKG_FORCE=unsafe-io attended unshare --mount debootstrap --variant=minbase --include="$debian_packages" bookworm "$new" "$mirror" \
     >"$folder/debootstrap.log" 2>&1; then
     tail -n 5 "$folder/debootstrap.log" >&2
     echo "Error: debootstrap failed; see $folder/debootstrap.log" >&2
@@ -48,7 +47,7 @@ create_image() {
     install -d -m 700 "$new/home/admin/.ssh" && install -m 600 "$key.pub" "$new/home/admin/.ssh/authorized_keys" &&
     chroot "$new" chown -R admin: /home/admin/.ssh &&
     echo 'admin ALL=(ALL) NOPASSWD: ALL' >"$new/etc/sudoers.d/admin" &&
-    echo "$packages" >"$new/etc/swarm-machine" &&
+    echo "$debian_packages" >"$new/etc/swarm-machine" &&
     mv "$new" "$image"
 }
 
@@ -60,9 +59,8 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   mkdir -p "$folder"
   exec 9>"$folder/lock"
   flock 9
-  [ "$(cat "$image/etc/swarm-machine" 2>/dev/null)" = "$packages" ] || create_image || exit 1
+  [ "$(cat "$image/etc/swarm-machine" 2>/dev/null)" = "$debian_packages" ] || create_image || exit 1
   exec 9>&-
-  [ "$1" != --prepare ] || exit 0
   SWARM_OWN_NETWORK=yes exec unshare --net "$0" "$@"
 fi
 unset SWARM_OWN_NETWORK

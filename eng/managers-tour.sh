@@ -48,11 +48,12 @@ eventually "two replicas have the new version" updated 2
 find_leader() { leader=$(ctl node ls | awk '$NF == "*" { sub("node-", "", $2); print $2 }') && [ -n "$leader" ]; }
 eventually "the managers have a leader" find_leader
 other=$((leader % managers + 1))
-export SWARM_SOCKET=$(socket_of "$other")
+SWARM_SOCKET=$(socket_of "$other")
+export SWARM_SOCKET
 say "Kill the leader, node-$leader, during the update"
 kill -KILL "${pids[$leader - 1]}"
 killed=$(now_ms)
-pids[$leader - 1]=
+pids[leader - 1]=
 tries=0
 until ctl node update "node-$((managers + 1))" --label "asked=$((tries += 1))" >/dev/null 2>&1; do
   [ $(($(now_ms) - killed)) -lt $((limit * 1000)) ] || die "no manager accepted a request within $limit s"

@@ -95,7 +95,7 @@ done
 say "Show which address each replica sees for the client $network.254"
 for server in "${addresses[@]}"; do
   eventually "all replicas respond at $server" ask_replicas "$server"
-  sed "s|^|   http://$server/  container |" <<<"$seen"
+  while read -r line; do echo "   http://$server/  container $line"; done <<<"$seen"
 done
 
 say "Look up the name of the service in a container"

@@ -7,7 +7,10 @@
 help_if_requested() {
   [[ ${1:-} = -h || ${1:-} = --help ]] || return 0
   # The script may have changed its directory, so a relative $0 is no longer valid.
-  sed -n '1d; /^#/!q; s/^# \{0,1\}//p' "$(dirname "${BASH_SOURCE[0]}")/${0##*/}"
+  local script
+  script=$(dirname "${BASH_SOURCE[0]}")/${0##*/}
+  [ -e "$script" ] || script=${0##*/}
+  sed -n '1d; /^#/!q; s/^# \{0,1\}//p' "$script"
   exit 0
 }
 
@@ -35,7 +38,7 @@ install_packages() {
 }
 
 # need DEBIAN_PACKAGE COMMAND [PACKAGE COMMAND]...: installs the packages of missing commands as root. Other users see which packages are missing.
-# NEED_OPTIONS contains options for apt-get.
+# NEED_OPTIONS can contain one option for apt-get.
 need() {
   local missing=()
   while [ $# -gt 1 ]; do
@@ -45,8 +48,7 @@ need() {
   [ ${#missing[@]} -eq 0 ] && return 0
   if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null 2>&1; then
     echo "Installing: ${missing[*]}"
-    missing=(${NEED_OPTIONS:-} "${missing[@]}")
-    install_packages "${missing[@]}" && return 0
+    install_packages ${NEED_OPTIONS:+"$NEED_OPTIONS"} "${missing[@]}" && return 0
     echo "Error: apt-get could not install: ${missing[*]}" >&2
   else
     echo "Error: these packages are missing: ${missing[*]}. Run as root: apt-get install ${missing[*]}" >&2
@@ -92,7 +94,7 @@ need_python_client() {
 # need_docker_modules: installs Ansible with its modules for Docker, which tests use.
 need_docker_modules() {
   local packages=(ansible ansible-playbook) module=/usr/lib/python3/dist-packages/jsondiff
-  [ -d $module ] || packages+=(python3-jsondiff $module)
+  [ -d $module ] || packages+=(python3-jsondiff "$module")
   NEED_OPTIONS=--no-install-recommends need "${packages[@]}"
 }
 
@@ -137,6 +139,7 @@ need_current_docker() {
   echo "Downloading: a current Docker Engine"
   # The programs need the newer C library, too.
   packages=(docker.io docker-cli docker-buildx docker-compose containerd runc tini-static libc6 libseccomp2)
+  # shellcheck disable=SC2016 # apt-get replaces this variable.
   debian_mirror() { apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' 2>/dev/null | head -n 1; }
   mirror=$(debian_mirror)
   [ -n "$mirror" ] || { apt-get update -qq >/dev/null 2>&1; mirror=$(debian_mirror); }
@@ -160,8 +163,26 @@ need_browser() {
     ! command -v "$name" >/dev/null 2>&1 || return 0
   done
   packages+=(chromium chromium)
-  [ -e $font ] || packages+=(fonts-dejavu-core $font)
+  [ -e $font ] || packages+=(fonts-dejavu-core "$font")
   NEED_OPTIONS=--no-install-recommends need "${packages[@]}"
+}
+
+# need_for_smoke_tests: installs what the smoke level needs. It continues after an error, so that the other tests can run.
+need_for_smoke_tests() {
+  need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
+  need user-mode-linux linux.uml kmod modprobe ipvsadm ipvsadm
+  need_kernel_headers
+  need_engine
+  need_current_docker
+  need_browser
+}
+
+# need_for_long_tests: installs what the long level needs in addition.
+need_for_long_tests() {
+  need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
+  need_prometheus
+  need_python_client
+  need_docker_modules
 }
 
 # need_dotnet: checks that the .NET SDK of global.json is installed.
@@ -212,6 +233,9 @@ build_and_run() {
   build_with_dotnet "$1" || exit 1
   exec "artifacts/bin/${1##*/}/release/${1##*/}" "${@:2}"
 }
+
+# build_and_test PROJECT ARGUMENT...: runs tests of a project in the same way, whatever their level is. The arguments select them.
+build_and_test() { build_and_run "$1" --no-progress --filter-trait 'Level=*' "${@:2}"; }
 
 # triple_of ARCHITECTURE: prints the name of an architecture in the names of compilers.
 triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-linux-gnu ;; esac; }

@@ -41,7 +41,7 @@ check_library() {
   references=$(grep '<ProjectReference' "src/$1/$1.csproj" | grep -oE 'src/[A-Za-z.]+/|"\.\./Swarm\.[A-Za-z.]+/' | grep -oE 'Swarm[A-Za-z.]*[a-z]' \
     | grep -v Generators | LC_ALL=C sort -u || true)
   depends=$(grep -oE '<dependency id="Swarm\.[A-Za-z.]+"' <<<"$3" | grep -oE 'Swarm\.[A-Za-z.]+' | LC_ALL=C sort -u || true)
-  [ "$references" = "$depends" ] || complain "$1: depends on [$(echo $depends)], but its project depends on [$(echo $references)]"
+  [ "$references" = "$depends" ] || complain "$1: depends on [$(xargs <<<"$depends")], but its project depends on [$(xargs <<<"$references")]"
 }
 
 expected=$({ for d in src/*/; do basename "$d"; done | grep -v '\.Generators$'; echo Swarm.Ctl; echo Swarm.Templates; } | LC_ALL=C sort)

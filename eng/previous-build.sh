@@ -2,13 +2,13 @@
 # Builds swarmd from the commit in eng/previous-version, and prints the path of the program. Tests upgrade a cluster from this version.
 # The files are in artifacts/previous/COMMIT. Another run for the same commit only prints the path.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 help_if_requested "$@"
 commit=$(cat eng/previous-version) || exit 1
 folder=artifacts/previous/$commit
 program=$PWD/$folder/artifacts/bin/swarmd/release/swarmd
-# ./test.sh starts the build before a test needs it. The servers of the compiler must not keep the lock.
+# Two tests can need the build at the same time. The servers of the compiler must not keep the lock.
 mkdir -p artifacts
 exec 9>artifacts/previous.lock
 flock 9

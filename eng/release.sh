@@ -10,7 +10,7 @@
 # The programs are native, so the machines need no .NET. Each file has the version and the architecture in its name. The version comes from
 # the last tag, as for the packages.
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 umask 022
 parts=() architectures=() out=artifacts/release base=() quick=no compression=-Zxz
@@ -64,7 +64,7 @@ make_deb() {
   ln -s ../lib/swarmd/swarmd "$tree/usr/bin/swarmd" &&
     ln -s ../lib/swarmd/swarmctl "$tree/usr/bin/swarmctl" &&
     ln -s ../lib/swarmd/swarm-rafttool "$tree/usr/bin/swarm-rafttool" &&
-    echo 'eval "$(swarmctl completion bash)"' >"$tree/usr/share/bash-completion/completions/swarmctl" &&
+    echo "eval \"\$(swarmctl completion bash)\"" >"$tree/usr/share/bash-completion/completions/swarmctl" &&
     cp eng/deb/swarmd.service "$tree/usr/lib/systemd/system/" &&
     install -m 644 eng/deb/options "$tree/usr/lib/swarmd/options" &&
     install -m 755 eng/deb/postinst eng/deb/prerm eng/deb/postrm "$tree/DEBIAN/" || return 1
@@ -116,7 +116,7 @@ for architecture in "${architectures[@]}"; do
   collect "$architecture" "$files" || exit 1
   version=$(dotnet msbuild samples/swarmd -t:MinVer -getProperty:Version -p:Configuration=Release) && [ -n "$version" ] ||
     { echo "Error: the version cannot be determined: $version" >&2; exit 1; }
-  debian_version=$(sed 's/-/~/' <<<"$version") # '~' sorts previews before the release
+  debian_version=${version/-/\~} # '~' sorts previews before the release
   for part in "${parts[@]}"; do
     "make_$part" "$architecture" "$files" || { echo "Error: $part for $architecture failed." >&2; exit 1; }
   done

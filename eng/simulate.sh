@@ -17,28 +17,34 @@ cd "$(dirname "$0")/.."
 # These simulations allocate much memory, and almost all of it is soon unused. A larger first generation saves most garbage collections.
 large_generation=(DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1)
 
+# seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Shared/TestSeeds.cs.
+seeds() { export SWARM_SEEDS=$1-$(($1 + $2 - 1)); }
+
 simulate_cluster() { build_and_run samples/Simulate "${1:-1}" "${2:-500}" "${@:3}"; }
 
 simulate_histories() {
-  export SWARM_HISTORY_FIRST=${1:-1} SWARM_HISTORY_COUNT=${2:-1000} SWARM_HISTORY_STEPS=${3:-60} "${large_generation[@]}"
-  build_and_run tests/Swarm.Testing.Tests -noColor -method '*RandomHistoryTests.AllOperations_*'
+  seeds "${1:-1}" "${2:-1000}"
+  export SWARM_HISTORY_STEPS=${3:-60} "${large_generation[@]}"
+  build_and_test tests/Swarm.Testing.Tests --filter-method '*RandomHistoryTests.AllOperations_*' --output Detailed
 }
 
 simulate_managers() {
-  export SWARM_MANAGERS_SIM_FIRST=${1:-1} SWARM_MANAGERS_SIM_COUNT=${2:-20000} "${large_generation[@]}"
+  seeds "${1:-1}" "${2:-20000}"
+  export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_MANAGERS_SIM_ACTIONS=$3
-  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*SimulatedManagersTests.RandomScenarios_*'
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedManagersTests.RandomScenarios_*'
 }
 
 simulate_peers() {
-  export SWARM_PEERS_SIM_FIRST=${1:-1} SWARM_PEERS_SIM_COUNT=${2:-1000000} "${large_generation[@]}"
-  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*FirstStartSimulationTests.Seeds_*'
+  seeds "${1:-1}" "${2:-1000000}"
+  export "${large_generation[@]}"
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*FirstStartSimulationTests.Seeds_*'
 }
 
 simulate_raft() {
-  export SWARM_RAFT_SIM_FIRST=${1:-1} SWARM_RAFT_SIM_COUNT=${2:-1} SWARM_RAFT_SIM_GO_ON=1
+  seeds "${1:-1}" "${2:-1}"
   [ "${3:-}" != trace ] || export SWARM_RAFT_SIM_TRACE=1
-  build_and_run tests/Swarm.Testing.Tests -noColor -method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
+  build_and_test tests/Swarm.Testing.Tests --filter-method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
 }
 
 run_named simulate "$@"

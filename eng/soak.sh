@@ -16,11 +16,10 @@
 #   year [SEED] [DAYS]        simulates 30 nodes, three of them managers, with failures, full disks, partitions, deployments, upgrades, scaling and
 #                             new certificates. It skips quiet hours. After each step, all work must run, and the state, the disks, the timers and
 #                             the memory must be within their limits (default: seed 1, 365 days). SWARM_YEAR_LOGS=1 prints the logs of a failed step
-#   tests [RUNS] [ARGUMENT...]
-#                             runs ./test.sh with these arguments while four processes keep the processors busy. A test that depends on the speed of
-#                             the machine fails here (default: 3 runs)
+#   tests [RUNS] [COMMAND...] runs a command while four processes keep the CPUs busy. A test that depends on the speed of the machine fails here
+#                             (default: 3 runs of dotnet test)
 set -uo pipefail
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 root=$PWD executor=process
 
@@ -33,13 +32,13 @@ start_manager() {
 
 soak_raft() {
   export SWARM_RAFT_SOAK_MINUTES=${1:-10}
-  build_and_run tests/Swarm.Raft.Tests -noColor -class '*SoakTests'
+  build_and_test tests/Swarm.Raft.Tests --filter-class '*SoakTests'
 }
 
 soak_manager_kills() {
   need util-linux nsenter iproute2 ip || exit 1
   export SWARM_MANAGER_KILLS=${1:-500} SWARM_MANAGERS=${2:-3}
-  build_and_run tests/Swarm.EndToEnd.Tests -noColor -class '*ManagerFaultTests'
+  build_and_test tests/Swarm.EndToEnd.Tests --filter-class '*ManagerFaultTests'
 }
 
 soak_large_snapshot() {
@@ -131,7 +130,7 @@ soak_strangers() {
 
 soak_year() {
   export SWARM_YEAR_SEED=${1:-1} SWARM_YEAR_DAYS=${2:-365} DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1
-  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*SimulatedYearTests.AllEvents_*'
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedYearTests.AllEvents_*'
 }
 
 soak_tests() {
@@ -140,6 +139,7 @@ soak_tests() {
     runs=$1
     shift
   fi
+  [ $# -gt 0 ] || set -- dotnet test
   mkdir -p artifacts
 
   busy=()
@@ -153,10 +153,9 @@ soak_tests() {
 
   result=0
   for ((run = 1; run <= runs; run++)); do
-    started=$SECONDS
-    last=$(./test.sh "$@" | tee "artifacts/test-under-load-$run.log" | tail -n 1)
-    [ "${PIPESTATUS[0]}" -eq 0 ] && [[ "$last" == *" 0 failed"* ]] || result=1
-    echo "run $run of $runs: $last, $((SECONDS - started)) s"
+    started=$SECONDS log=artifacts/test-under-load-$run.log outcome=passed
+    "$@" >"$log" 2>&1 || outcome=FAILED result=1
+    echo "run $run of $runs: $outcome after $((SECONDS - started)) s; see $log"
   done
   exit $result
 }

@@ -2,6 +2,7 @@
 # Functions for the demonstrations. They start nodes as processes with a temporary directory, and remove both at the end of the script.
 # Set root (the path of the repository) and executor (the executor of the nodes) before. The function leave runs after all nodes have stopped. It must
 # also stop other programs that the script has started.
+# shellcheck disable=SC2034,SC2154 # The script that uses these functions sets root and executor, and reads the other variables.
 programs=${SWARM_PROGRAMS:-$root/bin} # the directory with swarmd and swarmctl
 swarmd="$programs/swarmd" swarmctl="$programs/swarmctl" replica="$root/artifacts/bin/WebReplica/release/WebReplica"
 remote=${SWARM_WALKTHROUGH_ADDRESS:-127.0.0.1:4242}

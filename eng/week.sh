@@ -12,7 +12,7 @@
 # In planned steps, no request fails. After a machine dies, requests to the other machines fail for at most 20 s.
 set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
-cd "$root"
+cd "$root" || exit 1
 . "$root/eng/need.sh"
 week=(upgrade release bad_image drain restart kill slow_engine full_disk wrong_clock reboot lost_disk expired_certificate restore new_machines)
 short=(release drain slow_engine reboot lost_disk)
@@ -62,6 +62,7 @@ start_swarmd() {
   local program="$swarmd --keep-tasks"
   [ ! -e "$state/program-$1" ] || program=$(cat "$state/program-$1")
   [ "$clock" = +0 ] || program="faketime -m -f $clock $program"
+  # shellcheck disable=SC2086 # The variable contains the program and its first arguments.
   on_machine "$1" $program "@$state/options-$1" "${@:2}" >>"$state/node-$1.log" 2>&1 &
   pids[$1 - 1]=$!
 }
@@ -104,14 +105,14 @@ configure() {
       "--listen-remote-api $network.$1:4242" "--listen-metrics $network.$1:9323"
     # The previous version needs only one manager, and its first node has no token.
     if [ ! -e "$state/program-$1" ]; then echo --no-new-cluster; else managers=$network.1:4242; fi
-    [ -z "$token" ] || [ -e "$state/program-$1" -a "$1" = 1 ] || printf '%s\n' "--join-addr $managers" "--join-token $token"
+    [ -z "$token" ] || { [ -e "$state/program-$1" ] && [ "$1" = 1 ]; } || printf '%s\n' "--join-addr $managers" "--join-token $token"
   } >"$state/options-$1"
 }
 
 # create_cluster FIRST: creates a cluster on one machine, and lets all others join.
 create_cluster() {
   local n
-  manager_token= worker_token=
+  manager_token='' worker_token=''
   configure "$1"
   [ -e "$state/program-$1" ] || on_machine "$1" "$swarmd" init "@$state/options-$1" >>"$state/node-$1.log" 2>&1 || die "the cluster was not created"
   start_swarmd "$1"
@@ -142,14 +143,14 @@ begin() {
 
 # check [MACHINE...] [SERVICE...]: checks everything at the end of a step. The arguments are the machines and services that the step touched.
 check() {
-  local n port server touched=" $* " id task node ready since bad
+  local n port touched=" $* " task node ready since bad
   eventually "all services run after: $step" all_run
   for n in $(seq "$machines"); do
     for port in "${ports[@]}"; do eventually "port $port responds on machine $n after: $step" responds_on "$n" "$port"; done
   done
   ready=$(now)
   tasks | sort >"$state/after"
-  while read -r id task node; do
+  while read -r _ task node; do
     [[ $touched == *" ${node#node-} "* || $touched == *" ${task%%.*} "* ]] || die "$step: the task $task on $node has restarted. The step did not touch it"
   done < <(comm -23 "$state/before" "$state/after")
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Measures parts of the toolkit with the default settings of .NET. eng/bench.sh and eng/soak.sh run this program, and describe the arguments.
 // With other arguments, for example --filter '*Append*', BenchmarkDotNet measures parts of Raft.
+using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 
 switch (args)
@@ -28,6 +29,6 @@ switch (args)
         RaftLog.LatencyTable.Print(int.Parse(seconds, null));
         return 0;
     default:
-        BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
-        return 0;
+        IEnumerable<Summary> summaries = BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
+        return summaries.Any(static s => s.HasCriticalValidationErrors || s.Reports.Any(static r => !r.Success)) ? 1 : 0;
 }

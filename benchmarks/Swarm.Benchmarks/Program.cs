@@ -2,6 +2,7 @@
 // usage: Swarm.Benchmarks costs [ROW...]      prints what the control plane costs; Costs/CostTable.cs has the names of the rows
 //        Swarm.Benchmarks managers ...        measures changes on complete managers; see eng/bench.sh
 //        Swarm.Benchmarks --filter '*Store*'  runs benchmarks with BenchmarkDotNet
+using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 using Swarm.Benchmarks.Costs;
 
@@ -15,5 +16,6 @@ else if (args is ["managers", .. string[] rest])
 }
 else
 {
-    BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
+    IEnumerable<Summary> summaries = BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
+    Environment.ExitCode = summaries.Any(static s => s.HasCriticalValidationErrors || s.Reports.Any(static r => !r.Success)) ? 1 : 0;
 }

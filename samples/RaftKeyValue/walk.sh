@@ -56,9 +56,9 @@ echo "== write 300 keys, more than the log keeps, then start member $leader agai
 to=$(http "$(field $other leader)")
 for i in $(seq 300); do echo "url = http://$to/kv/key-$i"; done >"$home/urls"
 curl -sS --fail -X PUT -d "a value" -K "$home/urls" >/dev/null
-start $leader
-until_is $leader keys 301
-until_is $leader applied "$(field $other applied)"
+start "$leader"
+until_is "$leader" keys 301
+until_is "$leader" applied "$(field $other applied)"
 grep "restored from a snapshot" "$home/$leader.log" | tail -n 1
-echo "member $leader has $(field $leader keys) keys, and returns the colour $(get $leader colour)"
+echo "member $leader has $(field "$leader" keys) keys, and returns the colour $(get "$leader" colour)"
 echo "== done"

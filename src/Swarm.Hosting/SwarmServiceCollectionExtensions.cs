@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -93,6 +95,7 @@ public static class SwarmServiceCollectionExtensions
             throw NoExecutor();
         }
 
+        IIdGenerator ids = services.GetRequiredService<IIdGenerator>();
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,
@@ -100,7 +103,9 @@ public static class SwarmServiceCollectionExtensions
             Transport = services.GetRequiredService<INodeTransport>(),
             Issuer = services.GetRequiredService<CertificateIssuer>(),
             Mailboxes = services.GetRequiredService<IMailboxFactory>(),
-            Ids = services.GetRequiredService<IIdGenerator>(),
+            Ids = ids,
+            // So a test that replaces the generator also gets the same random delays in each run.
+            Seed = BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes(ids.NewId()))),
             Loggers = services.GetRequiredService<LimitedLoggerFactory>(),
             Executors = executors,
             ManagerState = services.GetService<ManagerStateDirectory>()

@@ -31,6 +31,7 @@ public sealed class TestCluster : IAsyncDisposable
     private readonly InMemoryNetwork _network;
     private readonly TestClusterWatch _watch;
     private readonly List<TestClusterNode> _nodes = [];
+    private ulong _starts;
     private JoinTokens _tokens = new();
 
     private TestCluster(TestClusterOptions options)
@@ -326,6 +327,7 @@ public sealed class TestCluster : IAsyncDisposable
             JoinAddress = join,
             JoinToken = join.Length > 0 ? joinToken : "",
         };
+        var random = new SeededRandom(_options.Seed, Interlocked.Increment(ref _starts));
         var dependencies = new SwarmNodeDependencies
         {
             Executors = _options.ConfigureNode is null ? [CreateWorkload(node, process), .. node.Executors] : node.Executors,
@@ -333,6 +335,8 @@ public sealed class TestCluster : IAsyncDisposable
             Tasks = node.Tasks,
             Transport = new InMemoryNodeTransport(host, process.Create("services")),
             Mailboxes = process,
+            Ids = new SeededIdGenerator(random.Fork()),
+            Seed = random.NextUInt64(),
             ManagerState = new ManagerStateDirectory($"/{node.Name}", node.Disk),
             Manager = new SwarmManagerOptions { Store = new StoreWriterOptions { DetectMutation = true } },
             Loggers = _options.Loggers,

@@ -20,6 +20,13 @@ public sealed class TestClusterOptions
     public int Workers { get; set; } = 2;
 
     /// <summary>
+    /// The seed for the ids of the cluster and its objects, and for the random delays of its nodes. Give two clusters different seeds if a test
+    /// needs both. The nodes run on the thread pool, so the order of their events can still differ between runs.
+    /// </summary>
+    /// <value>Default: 1.</value>
+    public ulong Seed { get; set; } = 1;
+
+    /// <summary>
     /// The clock of all nodes. A <see cref="FakeTimeProvider"/> moves only in <see cref="TestCluster.AdvanceAsync"/> and while another
     /// method of the cluster waits.
     /// </summary>

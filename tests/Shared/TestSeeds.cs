@@ -1,13 +1,82 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+
 namespace Swarm.Tests;
 
-/// <summary>The number of seeds of long simulations. <c>./test.sh</c> without arguments runs only some of them. Other runs use all.</summary>
+/// <summary>Selects the seeds of simulations.</summary>
+/// <remarks>
+/// The fast level always has the same seeds. The variable SWARM_SEEDS selects others: <c>1234</c>, a range such as <c>1-5000</c>, or
+/// <c>random</c>. <c>./test.sh --all</c> sets <c>random</c>, which adds more fixed seeds and some random ones.
+/// </remarks>
 internal static class TestSeeds
 {
-    private static readonly bool Few = Environment.GetEnvironmentVariable("SWARM_FEW_SEEDS") == "yes";
+    private const int FirstRandom = 1_000_000;
 
-    /// <summary>Gets the number of seeds for this run.</summary>
-    /// <param name="all">The complete number.</param>
-    /// <param name="few">The number for the short run. Default: a quarter.</param>
-    public static int Of(int all, int? few = null) => Few ? few ?? (all / 4) : all;
+    private static readonly string Setting = Environment.GetEnvironmentVariable("SWARM_SEEDS") ?? "";
+
+    /// <summary>Gets whether this run has random seeds, as in the long level.</summary>
+    public static bool AreRandom => Setting == "random";
+
+    /// <summary>Gets whether SWARM_SEEDS names a seed or a range.</summary>
+    public static bool AreChosen => Setting.Length > 0 && !AreRandom;
+
+    /// <summary>Gets the seeds of a simulation for this run. Each of them fits into an <see cref="int"/>, unless it was chosen.</summary>
+    /// <param name="fast">The number of seeds in the fast level.</param>
+    /// <param name="all">The number of fixed seeds in the long level. A quarter of this number is added as random seeds.</param>
+    /// <param name="failedBefore">Random seeds that have found a fault. They run in both levels.</param>
+    public static ulong[] Of(int fast, int all, params ulong[] failedBefore)
+    {
+        if (AreChosen)
+        {
+            return ParseRange(Setting);
+        }
+
+        if (!AreRandom)
+        {
+            return [.. Range(1, fast), .. failedBefore];
+        }
+
+        return [.. Range(1, all), .. failedBefore, .. Range((ulong)Random.Shared.Next(FirstRandom, int.MaxValue - all), all / 4)];
+    }
+
+    /// <summary>Gets the size of a test for this run, for example a number of iterations.</summary>
+    /// <param name="fast">The size in the fast level.</param>
+    /// <param name="all">The size in the long level.</param>
+    public static int Size(int fast, int all) => AreRandom ? all : fast;
+
+    /// <summary>Runs a simulation for each seed. An error names the seed.</summary>
+    public static void ForEach(this ulong[] seeds, Action<ulong> simulate)
+    {
+        foreach (ulong seed in seeds)
+        {
+            try
+            {
+                simulate(seed);
+            }
+            catch (Exception e)
+            {
+                throw new InvalidOperationException($"Seed {seed} failed. To repeat it, set SWARM_SEEDS={seed}. {e.Message}", e);
+            }
+        }
+    }
+
+    private static ulong[] ParseRange(string text)
+    {
+        string[] ends = text.Split('-');
+        if (
+            ends.Length > 2
+            || !ulong.TryParse(ends[0], CultureInfo.InvariantCulture, out ulong first)
+            || !ulong.TryParse(ends[^1], CultureInfo.InvariantCulture, out ulong last)
+            || last < first
+        )
+        {
+            throw new InvalidOperationException(
+                $"SWARM_SEEDS is '{text}'. Set it to a seed such as 1234, a range such as 1-5000, or random."
+            );
+        }
+
+        return [.. Range(first, checked((int)(last - first + 1)))];
+    }
+
+    private static IEnumerable<ulong> Range(ulong first, int count) => Enumerable.Range(0, count).Select(i => first + (ulong)i);
 }

@@ -49,6 +49,7 @@ public sealed class MethodRolesTests
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
             ("Exec", "Start") => Writers | AllowedCallers.ExceptWorkers,
 
+
             ("CA" or "Health" or "Raft" or "RaftMembership" or "ServedNodes", _)
             or
             ("RaftLink", "Messages")

@@ -18,7 +18,7 @@ internal sealed class LeadingManager : IAsyncDisposable
 
     private LeadingManager()
     {
-        SystemIdGenerator ids = SystemIdGenerator.Instance;
+        var ids = new SeededIdGenerator(new SeededRandom(1));
         OperatingSystemCertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         var mailboxes = new ThreadPoolMailboxFactory();
         var bootstrap = ClusterBootstrap.Create(issuer, ids, TimeProvider.System);

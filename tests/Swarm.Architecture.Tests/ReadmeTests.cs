@@ -20,6 +20,7 @@ public sealed class ReadmeTests
         );
 
     [Theory]
+    [Level(TestLevel.Smoke)]
     [MemberData(nameof(Readmes))]
     public void Readme_Sample_Compiles(string readme) => Assert.Equal("", DocumentedCode.Problems(readme));
 }

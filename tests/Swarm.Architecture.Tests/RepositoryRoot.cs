@@ -18,7 +18,7 @@ internal static class RepositoryRoot
         "TestResults",
     ];
 
-    public static string Path { get; } = Find();
+    public static string Path => TestMachine.Repository;
 
     /// <summary>Gets the complete paths of the files in a folder and below it, in order.</summary>
     public static IEnumerable<string> Files(string folder, string pattern) =>
@@ -33,18 +33,4 @@ internal static class RepositoryRoot
             .Where(child => !Ignored.Contains(System.IO.Path.GetFileName(child)))
             .SelectMany(child => FilesBelow(child, pattern))
             .Concat(Directory.EnumerateFiles(folder, pattern));
-
-    private static string Find()
-    {
-        string? folder = AppContext.BaseDirectory;
-        while (folder is not null && !File.Exists(System.IO.Path.Combine(folder, "Swarm.sln")))
-        {
-            folder = System.IO.Path.GetDirectoryName(folder);
-        }
-
-        return folder
-            ?? throw new InvalidOperationException(
-                $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository."
-            );
-    }
 }

@@ -43,6 +43,15 @@ public sealed partial class TidyTests
         );
 
     [Fact]
+    public void Tests_WithCsCheck_HaveFixedSeeds() =>
+        AssertNone(
+            RepositoryRoot
+                .Files("tests", "*.cs")
+                .Where(f => UnseededSample().IsMatch(File.ReadAllText(f)))
+                .Select(f => $"{RepositoryRoot.Relative(f)}: call Seeded() before Sample")
+        );
+
+    [Fact]
     public void Documents_HaveOneTitle() =>
         AssertNone(
             Directory
@@ -192,9 +201,12 @@ public sealed partial class TidyTests
     [GeneratedRegex(@"\]\(([^)#\s]+)(?:#[^)]*)?\)")]
     private static partial Regex Link();
 
-    // For example '*SimulatedManagersTests.RandomScenarios_*', or not:PictureTests in the table of test.sh.
-    [GeneratedRegex(@"(?:'\*\.?|[:,])(\w+Tests)(?:\.(\w+))?")]
+    // For example '*SimulatedManagersTests.RandomScenarios_*'.
+    [GeneratedRegex(@"'\*\.?(\w+Tests)(?:\.(\w+))?")]
     private static partial Regex SelectedTests();
+
+    [GeneratedRegex(@"(?<!\.Seeded\([^)]*\)\s*)\.Sample(Async)?\(")]
+    private static partial Regex UnseededSample();
 
     [GeneratedRegex(@"eng/[a-z-]+\.sh")]
     private static partial Regex Script();

@@ -9,6 +9,7 @@ namespace Swarm.Aspire.Tests;
 public sealed class ClusterResourceTests
 {
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task AddSwarmCluster_ItsPrograms_FormACluster()
     {
         IDistributedApplicationBuilder builder = CreateBuilder();

@@ -97,6 +97,7 @@ public sealed class ComposeTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Long)]
     [InlineData("200 OK", 0)]
     [InlineData("500 Internal Server Error", 1)]
     public async Task Probe_RunsInAContainer_AndExplainsAFailure(string status, int exitCode)

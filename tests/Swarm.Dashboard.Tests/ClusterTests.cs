@@ -15,9 +15,15 @@ using Swarm.Testing;
 namespace Swarm.Dashboard.Tests;
 
 /// <summary>Uses the API of the dashboard as the page does, with a real cluster.</summary>
-public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<DashboardCluster>
+public sealed class ClusterTests : IAsyncLifetime
 {
-    private DashboardApp App => cluster.App;
+    private readonly DashboardCluster _cluster = new();
+
+    private DashboardApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task LiveStream_ShowsAServiceFromItsStartToItsEnd()
@@ -38,14 +44,14 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
             {
                 Assert.Equal(3, page.Get<NodeRow>().Count());
                 Assert.Equal("node-1", Assert.Single(page.Get<NodeRow>(), static n => n.Role == "manager").Name);
-                id = (await cluster.Client.Services.CreateAsync(TestWorkload.Service("live", 3))).Id;
+                id = (await _cluster.Client.Services.CreateAsync(TestWorkload.Service("live", 3))).Id;
                 step = 1;
             }
             else if (step == 1 && service is { Phase: "converged" })
             {
                 Assert.Equal((3UL, 3UL), (service.Running, service.Updated));
                 Assert.Equal([1UL, 2UL, 3UL], page.Get<TaskRow>().Where(t => t.Service == id).Select(static t => t.Slot).Order());
-                await cluster.Client.Services.RemoveAsync(id, TestContext.Current.CancellationToken);
+                await _cluster.Client.Services.RemoveAsync(id, TestContext.Current.CancellationToken);
                 step = 2;
             }
             else if (step == 2 && service is null && !page.Get<TaskRow>().Any(t => t.Service == id))
@@ -60,12 +66,12 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Service_ThatCannotRun_SaysWhyForEachNode()
     {
-        Service service = await cluster.Client.Services.CreateAsync(
+        Service service = await _cluster.Client.Services.CreateAsync(
             TestWorkload.Service("large", 1, static spec =>
                 spec.Task.Placement = new Placement { Constraints = { "node.labels.disk == ssd" } }
             )
         );
-        await cluster.Cluster.WaitUntilAsync("the task waits", state =>
+        await _cluster.Cluster.WaitUntilAsync("the task waits", state =>
             state.All<ClusterTask>().Any(t => t.ServiceId == service.Id && t.Status.Err.Length > 0)
         );
 
@@ -105,7 +111,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Action_IsExecutedAsInItsPreview()
     {
-        string id = await cluster.RunAsync("scaled", 1);
+        string id = await _cluster.RunAsync("scaled", 1);
         ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"scale","id":"{{id}}","replicas":3}""");
         Assert.Equal((200, "Scale scaled from 1 to 3 tasks?"), (preview.Status, preview.GetText("title")));
 
@@ -115,15 +121,15 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
 
         Assert.Equal("""{"message":"scaled now needs 3 tasks."}""", result.Body);
         Assert.Equal((409, "scaled already needs 3 tasks. Enter another number"), (repeated.Status, repeated.Error));
-        Assert.Equal(3UL, (await cluster.Client.Services.GetAsync(id)).Spec.Replicated.Replicas);
+        Assert.Equal(3UL, (await _cluster.Client.Services.GetAsync(id)).Spec.Replicated.Replicas);
     }
 
     [Fact]
     public async Task Action_AfterAnotherChange_NeedsANewPreview()
     {
-        string id = await cluster.RunAsync("changed", 1);
+        string id = await _cluster.RunAsync("changed", 1);
         ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"restart","id":"{{id}}"}""");
-        await cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["by"] = "somebody else");
+        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["by"] = "somebody else");
 
         ApiResult result = await App.PostAsync(
             "api/actions",
@@ -132,15 +138,15 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
 
         Assert.Equal(409, result.Status);
         Assert.Contains("has changed since the preview", result.Error, StringComparison.Ordinal);
-        Assert.Equal(0UL, (await cluster.Client.Services.GetAsync(id)).Spec.Task.ForceUpdate);
+        Assert.Equal(0UL, (await _cluster.Client.Services.GetAsync(id)).Spec.Task.ForceUpdate);
     }
 
     [Fact]
     public async Task Rollback_ReturnsToARevisionOfTheHistory()
     {
-        string id = await cluster.RunAsync("revised", 1);
-        await cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "2");
-        await cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "3");
+        string id = await _cluster.RunAsync("revised", 1);
+        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "2");
+        await _cluster.Client.Services.UpdateAsync(id, static spec => spec.Annotations.Labels["step"] = "3");
         ServiceDetails details = (await App.GetAsync($"api/services/{id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         Revision second = details.History[1];
         Assert.Equal(new SettingChange("annotations.labels[step]", null, "2"), Assert.Single(second.Changes));
@@ -151,17 +157,17 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
 
         Assert.Equal("The running tasks stay, because their settings do not change.", Assert.Single(preview.GetTexts("effects")));
         Assert.Equal(200, result.Status);
-        Assert.Equal("2", (await cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
+        Assert.Equal("2", (await _cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
     }
 
     [Fact]
     public async Task Changes_OfTheDashboard_NameItsUser_AndHideValuesFromReaders()
     {
-        string id = await cluster.RunAsync("signed", 1);
+        string id = await _cluster.RunAsync("signed", 1);
         ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"scale","id":"{{id}}","replicas":2}""");
         await App.PostAsync("api/actions", $$"""{"kind":"scale","id":"{{id}}","replicas":2,"version":"{{preview.GetText("version")}}"}""");
-        string other = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("variables", 0).Image("web:1"))).Id;
-        await cluster.Client.Services.UpdateAsync(other, static spec => spec.Task.Container.Env.Add("KEY=hidden"));
+        string other = (await _cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("variables", 0).Image("web:1"))).Id;
+        await _cluster.Client.Services.UpdateAsync(other, static spec => spec.Task.Container.Env.Add("KEY=hidden"));
 
         ServiceDetails details = (await App.GetAsync($"api/services/{id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         ApiResult forReaders = await App.GetAsync("api/changes?count=3", "bob");
@@ -187,15 +193,15 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     public async Task Objects_NameTheirServices_ButNotTheirData()
     {
         ByteString data = ByteString.CopyFromUtf8("hidden");
-        await cluster.Client.Networks.CreateAsync(NetworkBuilder.Overlay("back").Encrypted());
-        await cluster.Client.Secrets.CreateAsync(
+        await _cluster.Client.Networks.CreateAsync(NetworkBuilder.Overlay("back").Encrypted());
+        await _cluster.Client.Secrets.CreateAsync(
             new SecretSpec
             {
                 Annotations = new Annotations { Name = "key" },
                 Data = data,
             }
         );
-        await cluster.Client.Configs.CreateAsync(
+        await _cluster.Client.Configs.CreateAsync(
             new ConfigSpec
             {
                 Annotations = new Annotations { Name = "site" },
@@ -203,14 +209,14 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
             }
         );
         string id = (
-            await cluster.Client.Services.CreateAsync(
+            await _cluster.Client.Services.CreateAsync(
                 ServiceBuilder
                     .Replicated("user", 0)
                     .Network("back")
                     .Container(static c => c.Image("web:1").Secret("key").Config("site").Volume("data", "/data"))
             )
         ).Id;
-        await cluster.Client.Secrets.CreateVersionAsync("key", data);
+        await _cluster.Client.Secrets.CreateVersionAsync("key", data);
 
         ApiResult result = await App.GetAsync("api/objects");
         ClusterObjects all = result.Json.Deserialize(DashboardJson.Default.ClusterObjects)!;
@@ -231,7 +237,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     public async Task Service_WithPorts_SaysWhereItSeesTheAddressesOfClients()
     {
         string id = (
-            await cluster.Client.Services.CreateAsync(
+            await _cluster.Client.Services.CreateAsync(
                 ServiceBuilder
                     .Replicated("published", 0)
                     .Image("web:1")
@@ -239,7 +245,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
                     .PublishOnHost(8443, 443)
             )
         ).Id;
-        await cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
+        await _cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
 
         Assert.Equal(
             ["8080: translated, because keep-address=false is set", "8443: the tasks see the addresses of the clients"],
@@ -250,7 +256,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Logs_ContainTheLinesOfAllTasks()
     {
-        string id = await cluster.RunAsync("logged", 3);
+        string id = await _cluster.RunAsync("logged", 3);
         var lines = new List<LogLine>();
         await foreach ((string type, JsonElement data) in App.ReadEventsAsync($"api/logs?service={id}"))
         {
@@ -273,7 +279,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     [Fact]
     public async Task Logs_OfARemovedService_End()
     {
-        string id = await cluster.RunAsync("ended", 1);
+        string id = await _cluster.RunAsync("ended", 1);
         bool isRemoved = false;
         await foreach ((string type, JsonElement data) in App.ReadEventsAsync($"api/logs?service={id}"))
         {
@@ -286,7 +292,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
             // The first event arrives before the managers know about the reader.
             if (type == "lines" && !isRemoved)
             {
-                await cluster.Client.Services.RemoveAsync(id, TestContext.Current.CancellationToken);
+                await _cluster.Client.Services.RemoveAsync(id, TestContext.Current.CancellationToken);
                 isRemoved = true;
             }
         }

@@ -7,3 +7,6 @@ using Xunit.v3;
 
 // A browser needs both processors, and draws only the visible page.
 [assembly: Parallelization(Mode = ParallelMode.None)]
+
+[assembly: Level(TestLevel.Long)]
+[assembly: Needs(TestMachine.Browser)]

@@ -9,6 +9,7 @@ namespace Swarm.DashboardPage.Tests;
 public sealed class DailyWorkTests(SmallCluster cluster)
 {
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task FirstPage_WithSixNodes_ShowsTheDay()
     {
         await using Tab tab = await cluster.OpenAsync("/");

@@ -5,6 +5,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 namespace Swarm.DashboardPage.Tests;
 
 /// <summary>Runs the tests in the folder <c>Modules</c>, which test single modules of the page. They run in the browser, without a cluster.</summary>
+[Level(TestLevel.Smoke)]
 public sealed class ModuleTests(ModuleSite site) : IClassFixture<ModuleSite>
 {
     public static TheoryData<string> Modules =>

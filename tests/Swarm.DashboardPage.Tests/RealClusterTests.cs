@@ -4,6 +4,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 namespace Swarm.DashboardPage.Tests;
 
 /// <summary>Uses the page of <c>swarmd --dashboard</c>, with real processes as tasks.</summary>
+[Level(TestLevel.Smoke)]
 public sealed class RealClusterTests
 {
     [Fact]

@@ -60,6 +60,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         """;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Session_IsUselessForAServiceOnAnotherPort()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.Versioning;
-using Swarm.Docker.Tests;
 
 // Private engines use Linux namespaces and signals.
 [assembly: SupportedOSPlatform("linux")]
 
-[assembly: TestCollectionOrderer(typeof(LongestFirst))]
+[assembly: Level(TestLevel.Long)]
+[assembly: Needs(TestMachine.Root, "dockerd", TestMachine.CurrentDocker, "/bin/busybox", "curl", "ip", "iptables", "nft")]

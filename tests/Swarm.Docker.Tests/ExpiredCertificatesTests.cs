@@ -7,6 +7,7 @@ namespace Swarm.Docker.Tests;
 /// Switches a cluster of real processes off until all its certificates have expired. The library of Debian's package faketime changes the
 /// date of the nodes.
 /// </summary>
+[Needs("faketime")]
 public sealed class ExpiredCertificatesTests
 {
     private const int DaysOff = 100;

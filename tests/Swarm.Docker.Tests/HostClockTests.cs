@@ -15,6 +15,7 @@ namespace Swarm.Docker.Tests;
 /// Tests in which the clock of a host changes while the cluster runs. The library of Debian's package faketime gives each swarmd its own
 /// clock, which a file controls. Timers, heartbeats and delays must not be affected. Timestamps must not go back.
 /// </summary>
+[Needs("faketime")]
 public sealed class HostClockTests : IAsyncLifetime
 {
     private const string Manager = "node-1";

@@ -5,6 +5,7 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.Docker.Tests;
 
 /// <summary>Runs the commands of docs/https.md on one node with a private engine. In its network, the gateway has the ports 80 and 443.</summary>
+[Needs("pebble")]
 public sealed class HttpsDocumentTests : IDisposable
 {
     private const string Address = "192.0.2.1";

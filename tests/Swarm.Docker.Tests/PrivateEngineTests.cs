@@ -134,7 +134,7 @@ public sealed class PrivateEngineTests
     public async Task EndOfTheProcessThatStartedIt_KilledEvenSo_NothingIsLeft()
     {
         // This shell represents a test run. It starts an engine in the same way as the library, and is then killed.
-        var script = Path.Combine(Root(), "eng", "engine.sh");
+        var script = Path.Combine(TestMachine.Repository, "eng", "engine.sh");
         using var run = Process.Start(
             new ProcessStartInfo("bash", ["-c", $"(echo start; sleep 1d) | '{script}' --commanded & exec sleep 1d"])
             {
@@ -178,15 +178,4 @@ public sealed class PrivateEngineTests
             Path.GetFileName(engine.Root),
             new EnumerationOptions { RecurseSubdirectories = true, MaxRecursionDepth = 2 }
         );
-
-    private static string Root()
-    {
-        var at = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(at, "Swarm.sln")))
-        {
-            at = Path.GetDirectoryName(at)!;
-        }
-
-        return at;
-    }
 }

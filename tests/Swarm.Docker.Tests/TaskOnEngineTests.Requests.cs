@@ -9,6 +9,7 @@ namespace Swarm.Docker.Tests;
 public sealed partial class TaskOnEngineTests
 {
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task StartExec_Pipes_EndsTheInputAndReturnsTheExitCode()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);

@@ -19,6 +19,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Lifecycle_PreparedStartedShutDownRemoved_ContainerFollows()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
@@ -43,6 +44,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Task_AllThatIsSpecified_IsSeenInside()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
@@ -181,6 +183,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task WaitAsync_KilledFromOutside_FailsWithTheSignalsCode()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
@@ -245,6 +248,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task ReconcileAsync_NoTaskKnown_OwnContainersGoAndForeignStay()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);

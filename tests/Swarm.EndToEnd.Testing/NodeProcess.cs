@@ -134,6 +134,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
             _process.Kill(entireProcessTree: true);
         }
 
+        await File.WriteAllLinesAsync(KeptLogs.PathOf($"{Path.GetFileName(_process.StartInfo.FileName)}-{Pid}"), _lines);
         _process.Dispose();
     }
 

@@ -7,9 +7,9 @@ namespace Swarm.EndToEnd.Testing;
 /// <summary>Runs the samples as processes.</summary>
 public static class Tool
 {
-    public static string Root { get; } = FindRoot();
+    public static string Root => TestMachine.Repository;
 
-    public static string Path(string name) => System.IO.Path.Combine(Root, "artifacts", "bin", name, "release", name);
+    public static string Path(string name) => TestMachine.BuiltProgram(name);
 
     public static string Replica => Path("WebReplica");
 
@@ -65,19 +65,5 @@ public static class Tool
         }
 
         return new ToolResult(process.ExitCode, await stdout, await stderr);
-    }
-
-    private static string FindRoot()
-    {
-        string? folder = AppContext.BaseDirectory;
-        while (folder is not null && !File.Exists(System.IO.Path.Combine(folder, "Swarm.sln")))
-        {
-            folder = System.IO.Path.GetDirectoryName(folder);
-        }
-
-        return folder
-            ?? throw new InvalidOperationException(
-                $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository."
-            );
     }
 }

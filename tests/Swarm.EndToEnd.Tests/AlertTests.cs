@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Tests the alerts of docs/prometheus-alerts.yml with a real Prometheus.</summary>
+[Needs("prometheus", "promtool")]
 public sealed partial class AlertTests
 {
     private static readonly string s_file = Path.Combine(Tool.Root, "docs", "prometheus-alerts.yml");

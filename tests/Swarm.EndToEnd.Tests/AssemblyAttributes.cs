@@ -3,3 +3,5 @@ using System.Runtime.Versioning;
 
 // The tests find processes in /proc and stop them with signals.
 [assembly: SupportedOSPlatform("linux")]
+
+[assembly: Level(TestLevel.Long)]

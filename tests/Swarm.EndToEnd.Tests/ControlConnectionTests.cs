@@ -9,6 +9,7 @@ namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Tests connections to the control API of a real swarmd.</summary>
 [Collection(OneWorkerCluster.Name)]
+[Needs("curl")]
 public sealed class ControlConnectionTests(OneWorkerCluster fixture)
 {
     private readonly TestCluster _cluster = fixture.Cluster;
@@ -60,6 +61,7 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(_cluster.Socket));
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task WorkersCertificate_CallsAManagerMethod_IsDenied()
     {
         RpcException e = await Assert.ThrowsAsync<RpcException>(() => ListNodesAsync("node-2", NodeRole.Worker));

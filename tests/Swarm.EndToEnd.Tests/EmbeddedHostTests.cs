@@ -6,6 +6,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs the sample EmbeddedHost with the commands from docs/embedding.md.</summary>
+[Needs("curl")]
 public sealed partial class EmbeddedHostTests : IDisposable
 {
     private const string First = "EmbeddedHost --node-name one --listen 127.0.0.1:4301 --urls http://127.0.0.1:5001";
@@ -21,6 +22,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Document_ItsCommandsGiveWhatItSays_AndAllEndCleanly()
     {
         string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "docs", "embedding.md"));

@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs each query of docs/grafana-dashboard.json with a real Prometheus that collects the metrics of a cluster.</summary>
+[Needs("prometheus")]
 public sealed partial class GrafanaDashboardTests
 {
     [Fact]

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs gateways in swarmd, and gets their certificates from pebble.</summary>
+[Needs("pebble")]
 public sealed class HttpsTests
 {
     private const string Host = "shop.example.com";

@@ -7,6 +7,7 @@ namespace Swarm.EndToEnd.Tests;
 public sealed class KilledNodeTests
 {
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task KilledAgent_ComesBack_ItsTasksGoOnAndAreNotStartedTwice()
     {
         // The node keeps its tasks for three heartbeat periods. So the agent has time to start again on a busy machine.

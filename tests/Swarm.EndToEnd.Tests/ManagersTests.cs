@@ -26,6 +26,7 @@ public sealed class ManagersTests
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task ThreeManagers_LeaderKilled_TheOthersGoOn_NoHealthyTaskIsRestarted()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);

@@ -6,6 +6,7 @@ namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Tests <c>swarmctl network doctor</c> with real problems.</summary>
 [Collection(NetworkCluster.Name)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetworkDoctorTests(NetworkCluster cluster)
 {
     [Fact]

@@ -6,6 +6,7 @@ namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Tests that wrong input for networks gives one clear line, and changes nothing.</summary>
 [Collection(NetworkCluster.Name)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetworkErrorTests(NetworkCluster cluster)
 {
     [Fact]

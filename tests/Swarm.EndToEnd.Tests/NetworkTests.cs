@@ -9,11 +9,13 @@ namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Tests names, published ports and updates with processes on three hosts.</summary>
 [Collection(NetworkCluster.Name)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft", "curl")]
 public sealed partial class NetworkTests(NetworkCluster cluster)
 {
     private const int Clients = 4;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Service_OnThreeHosts_HasItsPortOnEachHost_AndItsNameInTheNetwork()
     {
         (await cluster.CtlAsync("network", "create", "front")).Succeeded();

@@ -16,11 +16,7 @@ internal sealed class Prometheus : IAsyncDisposable
     public string Output => _process.Output;
 
     /// <summary>Gets the path of a program of Prometheus. test.sh downloads them.</summary>
-    public static string Find(string program)
-    {
-        string downloaded = Path.Combine(Tool.Root, "artifacts", "tools", "prometheus", "usr", "bin", program);
-        return File.Exists(downloaded) ? downloaded : program;
-    }
+    public static string Find(string program) => TestMachine.FindProgram(program) ?? program;
 
     /// <summary>Starts Prometheus.</summary>
     /// <param name="directory">A directory for its files.</param>

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs the commands from the README of the sample RaftKeyValue.</summary>
+[Needs("curl")]
 public sealed partial class RaftKeyValueDocumentTests
 {
     private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "RaftKeyValue", "README.md"));

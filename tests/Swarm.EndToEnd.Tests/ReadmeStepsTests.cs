@@ -2,6 +2,7 @@
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs the shell commands from the README.</summary>
+[Level(TestLevel.Smoke)]
 public sealed class ReadmeStepsTests
 {
     [Fact]

@@ -8,6 +8,7 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
     private readonly TestCluster _cluster = fixture.Cluster;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task SecretsAndConfigs_ReachTheProcess_AndGoWithIt()
     {
         string file = Path.Combine(_cluster.Directory, "data");
@@ -52,6 +53,7 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Update_ReplacesTheTasksStopFirst_AndCompletes()
     {
         string journal = Path.Combine(_cluster.Directory, "journal");

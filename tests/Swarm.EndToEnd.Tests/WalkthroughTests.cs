@@ -5,6 +5,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>Runs the steps of the demonstration of run.sh.</summary>
+[Level(TestLevel.Smoke)]
 public sealed partial class WalkthroughTests
 {
     [Fact]

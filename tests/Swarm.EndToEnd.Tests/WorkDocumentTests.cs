@@ -84,6 +84,7 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Readme_ItsProgramRunsThreeCopies()
     {
         string printed = await DocumentedCode.RunAsync(

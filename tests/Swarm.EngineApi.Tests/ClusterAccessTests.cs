@@ -9,15 +9,21 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests;
 
 /// <summary>Tests how the routes call the manager in their process.</summary>
-public sealed class ClusterAccessTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class ClusterAccessTests : IAsyncLifetime
 {
+    private readonly EngineCluster _cluster = new();
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    private EngineApp App => cluster.App;
+    private EngineApp App => _cluster.App;
 
     private Node Stored => App.Node.Manager!.Writer.Committed.Get<Node>(App.Node.NodeId)!;
 
     // A parser would create another string object.
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
     [Fact]
     public async Task Changes_WithEachClient_AreNotSerialized()
     {

@@ -40,7 +40,7 @@ public sealed class AddSwarmNodeTests : IDisposable
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
-        builder.Services.AddSwarmNode(o => o.StateDirectory = _temporary.At("state"));
+        builder.Services.AddFixedIds().AddSwarmNode(o => o.StateDirectory = _temporary.At("state"));
         using IHost host = builder.Build();
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
@@ -151,11 +151,13 @@ public sealed class AddSwarmNodeTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
         string state = _temporary.At("state");
-        builder.Services.AddSwarmNode(o =>
-        {
-            o.StateDirectory = state;
-            o.Listen = FreeAddress();
-        });
+        builder
+            .Services.AddFixedIds()
+            .AddSwarmNode(o =>
+            {
+                o.StateDirectory = state;
+                o.Listen = FreeAddress();
+            });
         builder.Services.AddSingleton<IExecutor>(new AsyncExecutorFactory(state).Make);
         IHost host = builder.Build();
         await host.StartAsync(TestContext.Current.CancellationToken);
@@ -394,7 +396,8 @@ public sealed class AddSwarmNodeTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
         ISwarmBuilder node = builder
-            .Services.AddSwarmNode(o =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At(directory);
                 configure(o);

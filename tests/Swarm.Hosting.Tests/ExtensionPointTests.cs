@@ -170,7 +170,8 @@ public sealed class ExtensionPointTests : IDisposable
         builder.Logging.ClearProviders();
         add(
             builder
-                .Services.AddSwarmNode(o =>
+                .Services.AddFixedIds()
+                .AddSwarmNode(o =>
                 {
                     o.StateDirectory = _temporary.At("state");
                     o.Listen = AddSwarmNodeTests.FreeAddress();

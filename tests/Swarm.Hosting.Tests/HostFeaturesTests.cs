@@ -255,7 +255,8 @@ public sealed class HostFeaturesTests : IDisposable
 
     private ISwarmBuilder Node(HostApplicationBuilder builder, Action<InProcessExecutor> register) =>
         builder
-            .Services.AddSwarmNode(o =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
                 o.Listen = AddSwarmNodeTests.FreeAddress();

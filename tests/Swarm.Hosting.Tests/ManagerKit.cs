@@ -48,6 +48,8 @@ internal sealed class ManagerKit : IAsyncDisposable
             options,
             new SwarmNodeDependencies
             {
+                Ids = TestIds.Create(),
+                Seed = TestIds.NextSeed(),
                 Executors = [new InProcessExecutor(mailboxes), .. MoreExecutors],
                 Identity = place.Identity,
                 Tasks = new InMemoryTaskStateStore(),

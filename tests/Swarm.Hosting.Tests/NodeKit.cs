@@ -55,6 +55,8 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
             options,
             new SwarmNodeDependencies
             {
+                Ids = TestIds.Create(),
+                Seed = TestIds.NextSeed(),
                 Executors = executors ?? [new InProcessExecutor(_mailboxes)],
                 Identity = identity,
                 Tasks = tasks ?? new InMemoryTaskStateStore(),

@@ -97,7 +97,8 @@ public sealed class WebApplicationTests : IDisposable
         builder.WebHost.UseUrls(url);
         builder.Services.AddHealthChecks().AddSwarmNode();
         builder
-            .Services.AddSwarmNode(node =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(node =>
             {
                 (node.Hostname, node.StateDirectory, node.Listen) = (name, _temporary.At(name), AddSwarmNodeTests.FreeAddress());
                 (node.JoinFile, node.FirstNode) = (_temporary.At("cluster.join"), "one");

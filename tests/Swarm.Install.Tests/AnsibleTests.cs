@@ -8,6 +8,7 @@ namespace Swarm.Install.Tests;
 /// <summary>
 /// Runs the playbooks of samples/ansible over SSH, with the inventory of the sample. Its machines have other addresses, and run processes.
 /// </summary>
+[Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl", "ansible-playbook")]
 public sealed partial class AnsibleTests : IAsyncLifetime
 {
     private const string Package = "swarmd_*.deb";

@@ -2,6 +2,7 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Runs the commands of the page for the archive on machines on which nothing else is installed.</summary>
+[Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl")]
 public sealed class ArchiveTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using System.Buffers.Binary;
 namespace Swarm.Install.Tests;
 
 /// <summary>Creates the files for machines with an Arm processor. This machine cannot start their programs.</summary>
+[Needs(TestMachine.Root)]
 public sealed class ArmReleaseTests
 {
     // The field e_machine of an ELF file, and its value for arm64.

@@ -3,3 +3,5 @@ using System.Runtime.Versioning;
 
 // The machines of these tests use Linux namespaces.
 [assembly: SupportedOSPlatform("linux")]
+
+[assembly: Level(TestLevel.Long)]

@@ -2,6 +2,7 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Runs the commands of the page for the container image on three machines, each with its own Docker Engine.</summary>
+[Needs(TestMachine.Root, "dockerd", "openssl")]
 public sealed class ContainerImageTests
 {
     private const string Containers = "docker ps --quiet --no-trunc --filter label=com.docker.swarm.service.name=web | sort";

@@ -2,6 +2,7 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Runs the commands of the page on Debian machines on which nothing else is installed.</summary>
+[Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl")]
 public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianCluster>
 {
     [Fact]

@@ -2,6 +2,7 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Checks what the page says about its own commands.</summary>
+[Level(TestLevel.Fast)]
 public sealed class InstallPageTests
 {
     [Fact]

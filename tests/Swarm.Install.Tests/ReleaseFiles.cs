@@ -4,9 +4,6 @@ namespace Swarm.Install.Tests;
 /// <summary>The files that users install. The script eng/release.sh creates them once for all tests.</summary>
 internal static class ReleaseFiles
 {
-    // Native programs take some minutes. With this variable, the programs contain .NET, which takes one minute.
-    private static readonly string[] Options = Environment.GetEnvironmentVariable("SWARM_QUICK_RELEASE") == "yes" ? ["--quick"] : [];
-
     private static readonly Lazy<Task<string>> Created = new(CreateAsync);
     private static readonly SemaphoreSlim OneBuild = new(1);
 
@@ -48,7 +45,7 @@ internal static class ReleaseFiles
         }
 
         await using BaseImageRegistry registry = await BaseImageRegistry.StartAsync();
-        await ReleaseAsync(["--out", folder, "--base-image", registry.Image, .. Options]);
+        await ReleaseAsync("--out", folder, "--base-image", registry.Image);
         return folder;
     }
 }

@@ -70,6 +70,7 @@ public sealed class IpvsClientTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Smoke)]
     [InlineData(AddressFamily.InterNetwork)]
     [InlineData(AddressFamily.InterNetworkV6)]
     public void ServiceByMark_ReadsBackAsItWasMade(AddressFamily family)
@@ -239,6 +240,7 @@ public sealed class IpvsClientTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void Connections_AreBalanced_Counted_AndListed()
     {
         // Client, balancer and servers are in one namespace. The servers listen on loopback addresses.

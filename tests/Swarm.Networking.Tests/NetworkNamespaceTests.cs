@@ -5,6 +5,8 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Tests;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetworkNamespaceTests
 {
     private const int Exists = 17;

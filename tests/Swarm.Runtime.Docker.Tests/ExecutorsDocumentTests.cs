@@ -8,20 +8,6 @@ namespace Swarm.Runtime.Docker.Tests;
 public sealed partial class ExecutorsDocumentTests
 {
     /// <summary>The root directory of the repository.</summary>
-    internal static string Root
-    {
-        get
-        {
-            string at = AppContext.BaseDirectory;
-            while (!File.Exists(Path.Combine(at, "Swarm.sln")))
-            {
-                at = Path.GetDirectoryName(at)!;
-            }
-
-            return at;
-        }
-    }
-
     [Fact]
     public void Versions_AreThoseThatAreChecked() =>
         Assert.Equal(
@@ -35,7 +21,8 @@ public sealed partial class ExecutorsDocumentTests
     public void Options_AreAllThere(Type options) =>
         Assert.All(options.GetProperties(), p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal));
 
-    private static string ReadmeOf(Type type) => File.ReadAllText(Path.Combine(Root, "src", type.Assembly.GetName().Name!, "README.md"));
+    private static string ReadmeOf(Type type) =>
+        File.ReadAllText(Path.Combine(TestMachine.Repository, "src", type.Assembly.GetName().Name!, "README.md"));
 
     [GeneratedRegex(@"^\| (?<what>[^|]+) \| (?<version>1\.\d+) \|$", RegexOptions.Multiline)]
     private static partial Regex VersionRow();

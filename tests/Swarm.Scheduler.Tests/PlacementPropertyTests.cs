@@ -11,6 +11,7 @@ public sealed class PlacementPropertyTests
     [Fact]
     public void Place_RandomClusters_DecidesAsTheModelDoes() =>
         Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Seeded()
             .Sample(
                 (seed, nodeCount, oldCount, taskCount) =>
                 {
@@ -71,6 +72,7 @@ public sealed class PlacementPropertyTests
     [Fact]
     public void NodeSet_AfterAnyHistory_EqualsARebuiltSet() =>
         Gen.Select(Gen.ULong, Gen.Int[1, 120])
+            .Seeded()
             .Sample(
                 (seed, steps) =>
                 {
@@ -102,6 +104,7 @@ public sealed class PlacementPropertyTests
     [Fact]
     public void Queue_AfterAnyHistory_LeavesNoTaskWaitingThatFitsSomewhere() =>
         Gen.Select(Gen.ULong, Gen.Int[1, 60])
+            .Seeded()
             .Sample(
                 (seed, steps) =>
                 {

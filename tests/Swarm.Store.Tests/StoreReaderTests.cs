@@ -34,6 +34,7 @@ public sealed class StoreReaderTests
     public void TaskIndexes_AfterAnyHistory_EqualASearchThroughAll() =>
         Gen.Select(Tasks, Gen.Bool)
             .Array[0, 200]
+            .Seeded()
             .Sample(
                 history =>
                 {

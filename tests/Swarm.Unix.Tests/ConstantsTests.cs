@@ -6,6 +6,8 @@ namespace Swarm.Unix.Tests;
 public sealed class ConstantsTests
 {
     [Theory]
+    [Level(TestLevel.Smoke)]
+    [Needs("cpp", "/usr/include/linux/fcntl.h", "/usr/aarch64-linux-gnu/include/linux/fcntl.h")]
     [InlineData(Architecture.X64)]
     [InlineData(Architecture.Arm64)]
     public void Constants_OfEachProcessor_AreThoseOfTheKernelHeaders(Architecture architecture)
@@ -19,6 +21,8 @@ public sealed class ConstantsTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs("cpp", "/usr/include/linux/fcntl.h", "/usr/aarch64-linux-gnu/include/linux/fcntl.h")]
     public void Constants_OfAnotherProcessor_AreFoundToBeDifferent()
     {
         string differences = KernelHeaders.FindDifferences(isArm64: true, KernelHeaders.Constants(ProcessorConstants.X64));

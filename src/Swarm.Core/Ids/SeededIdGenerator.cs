@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>Creates ids from a seeded random number stream. Equal streams have equal ids. Not thread-safe.</summary>
-/// <param name="random">The stream. Its owner can also use it.</param>
+/// <summary>Creates ids from a seeded random number stream. Equal streams have equal ids. Thread-safe.</summary>
+/// <param name="random">The stream. Its owner can also use it, but not while another thread creates an id.</param>
 public sealed class SeededIdGenerator(SeededRandom random) : IIdGenerator
 {
+    private readonly Lock _gate = new();
+
     /// <inheritdoc/>
     public string NewId()
     {
         Span<byte> bytes = stackalloc byte[SwarmId.RandomBytes];
-        random.NextBytes(bytes);
+        lock (_gate)
+        {
+            random.NextBytes(bytes);
+        }
+
         return SwarmId.Format(bytes);
     }
 }

@@ -31,6 +31,7 @@ internal sealed class TestNodeProgram : IAsyncDisposable
         services.AddSingleton<IHostApplicationLifetime>(static provider => provider.GetRequiredService<ApplicationLifetime>());
         services.AddSingleton(dependencies.Mailboxes);
         services.AddSingleton(dependencies.Mailboxes.Time);
+        services.AddSingleton(dependencies.Ids);
         services.AddSingleton(dependencies.Identity);
         services.AddSingleton(dependencies.Tasks);
         services.AddSingleton(dependencies.Transport);

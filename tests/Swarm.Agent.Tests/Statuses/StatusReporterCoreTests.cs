@@ -103,6 +103,7 @@ public sealed class StatusReporterCoreTests
     {
         Gen.Select(Gen.Int[0, 6], Gen.Int[0, 5])
             .Array[0, 60]
+            .Seeded()
             .Sample(steps =>
             {
                 var core = new StatusReporterCore(2);

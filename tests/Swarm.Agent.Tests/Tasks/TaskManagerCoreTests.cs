@@ -247,6 +247,7 @@ public sealed class TaskManagerCoreTests
         // running.
         Gen.Int[0, 12]
             .Array[1, 8]
+            .Seeded()
             .Sample(lives =>
             {
                 StoredTask? disk = null;

@@ -72,16 +72,7 @@ public sealed partial class OperationsDocumentTests
             .SelectMany(static m => m.Groups[1].Value.Split('\n'))
             .Where(static l => l.StartsWith("swarmctl ", StringComparison.Ordinal));
 
-    private static string Text()
-    {
-        string? at = AppContext.BaseDirectory;
-        while (at is not null && !File.Exists(Path.Combine(at, "Swarm.sln")))
-        {
-            at = Path.GetDirectoryName(at);
-        }
-
-        return File.ReadAllText(Path.Combine(at!, "docs", "operations.md"));
-    }
+    private static string Text() => File.ReadAllText(Path.Combine(TestMachine.Repository, "docs", "operations.md"));
 
     [GeneratedRegex("```sh\n(.*?)```", RegexOptions.Singleline)]
     private static partial Regex Block();

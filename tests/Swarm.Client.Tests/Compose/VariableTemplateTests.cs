@@ -83,13 +83,14 @@ public sealed class VariableTemplateTests
     // Each generated text knows its value, because it is built from parts with a known value.
     [Fact]
     public void Expand_AnyCombination_HasTheValueOfItsParts() =>
-        CreateTexts(depth: 3).Sample(static t => Assert.Equal(t.Value, Expand(t.Text)), iter: 5_000);
+        CreateTexts(depth: 3).Seeded().Sample(static t => Assert.Equal(t.Value, Expand(t.Text)), iter: 5_000);
 
     [Fact]
     public void Expand_AnyText_ReturnsOrRejects() =>
         Gen.Char["${}:-+? SETA1\n"]
             .Array[0, 30]
             .Select(static c => new string(c))
+            .Seeded()
             .Sample(static text =>
             {
                 try

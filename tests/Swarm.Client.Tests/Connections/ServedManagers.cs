@@ -23,7 +23,7 @@ internal sealed class ServedManagers : IAsyncDisposable
 {
     private readonly ClusterBootstrap _bootstrap = ClusterBootstrap.Create(
         OperatingSystemCertificateIssuer.Instance,
-        SystemIdGenerator.Instance,
+        TestIds.Create(),
         TimeProvider.System
     );
 

@@ -19,7 +19,10 @@ public sealed class JobFieldsTests : IDisposable
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddSwarmNode(node => node.StateDirectory = Path.Combine(_home, "node")).AddJob<Import>("import", retries: 0);
+        builder
+            .Services.AddFixedIds()
+            .AddSwarmNode(node => node.StateDirectory = Path.Combine(_home, "node"))
+            .AddJob<Import>("import", retries: 0);
         using IHost host = builder.Build();
         await host.StartAsync(cancel);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();

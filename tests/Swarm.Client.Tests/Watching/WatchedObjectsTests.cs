@@ -13,20 +13,22 @@ public sealed class WatchedObjectsTests
 {
     [Fact]
     public void Changes_WithAnyInterruption_LeadToTheStoredObjects_AndNothingRepeats() =>
-        Gen.ULong.Sample(
-            static seed =>
-            {
-                var run = new Run(seed);
-                run.List();
-                for (int i = 0; i < 60; i++)
+        Gen
+            .ULong.Seeded()
+            .Sample(
+                static seed =>
                 {
-                    run.Step();
-                }
+                    var run = new Run(seed);
+                    run.List();
+                    for (int i = 0; i < 60; i++)
+                    {
+                        run.Step();
+                    }
 
-                run.Finish();
-            },
-            iter: 2_000
-        );
+                    run.Finish();
+                },
+                iter: 2_000
+            );
 
     [Fact]
     public void Apply_TwoUpdatesInOneEntry_ReportsBoth()

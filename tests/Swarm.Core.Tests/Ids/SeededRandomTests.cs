@@ -18,6 +18,7 @@ public sealed class SeededRandomTests
     [Fact]
     public void Next_StaysBelowTheBound() =>
         Gen.Select(Gen.ULong, Gen.Int[1, int.MaxValue])
+            .Seeded()
             .Sample(
                 (seed, bound) =>
                 {
@@ -49,6 +50,7 @@ public sealed class SeededRandomTests
     [Fact]
     public void NextTimeSpan_StaysBetweenItsBounds() =>
         Gen.Select(Gen.ULong, Gen.Int[0, 1000], Gen.Int[0, 1000])
+            .Seeded()
             .Sample(
                 (seed, min, more) =>
                 {

@@ -26,6 +26,7 @@ public sealed class SwarmIdTests
     public void Format_AnyBytes_IsAnId() =>
         Gen
             .Byte.Array[17]
+            .Seeded()
             .Sample(bytes =>
             {
                 string id = SwarmId.Format(bytes);

@@ -47,5 +47,6 @@ public sealed class GoDurationTests
     [Fact]
     public void Format_ThenParse_GivesTheSame() =>
         Gen.Long[-922_337_203_685_477_580, 922_337_203_685_477_580]
+            .Seeded()
             .Sample(ticks => GoDuration.TryParse(GoDuration.Format(TimeSpan.FromTicks(ticks)), out TimeSpan back) && back.Ticks == ticks);
 }

@@ -32,6 +32,7 @@ public sealed class SplitWordsTests
             .Array[0, 6]
             .Select(static c => new string(c))
             .Array[0, 5]
+            .Seeded()
             .Sample(static words =>
             {
                 string line = string.Join(' ', words.Select(static w => $"'{w.Replace("'", "'\\''", StringComparison.Ordinal)}'"));

@@ -6,9 +6,15 @@ using Swarm.Dashboard.Tests.Support;
 
 namespace Swarm.Dashboard.Tests.Http;
 
-public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFixture<DashboardCluster>
+public sealed class DashboardEndpointTests : IAsyncLifetime
 {
-    private DashboardApp App => cluster.App;
+    private readonly DashboardCluster _cluster = new();
+
+    private DashboardApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Theory]
     [InlineData("")]
@@ -97,7 +103,7 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     public async Task AllowAnonymous_NeedsNoAuthentication()
     {
         await using DashboardApp open = await DashboardApp.StartAsync(
-            cluster.Client,
+            _cluster.Client,
             static _ => { },
             static app => app.MapSwarmDashboard().AllowAnonymous()
         );
@@ -118,7 +124,7 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     public async Task AllowAnonymous_AcceptsOnlyNamesThatStrangersCannotHave(string host, bool isBrowser, int status)
     {
         await using DashboardApp open = await DashboardApp.StartAsync(
-            cluster.Client,
+            _cluster.Client,
             static _ => { },
             app =>
             {
@@ -164,7 +170,7 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     public async Task NoAuthentication_ThePageSaysWhatIsMissing()
     {
         await using DashboardApp app = await DashboardApp.StartAsync(
-            cluster.Client,
+            _cluster.Client,
             static _ => { },
             static host => host.MapSwarmDashboard()
         );
@@ -184,7 +190,7 @@ public sealed class DashboardEndpointTests(DashboardCluster cluster) : IClassFix
     [Fact]
     public async Task ManyStreams_AreLimited()
     {
-        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client, static options => options.MaxStreams = 1);
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client, static options => options.MaxStreams = 1);
         await foreach ((string type, _) in app.ReadEventsAsync("api/live"))
         {
             Assert.Contains(type, (string[])["alive", "state"]);

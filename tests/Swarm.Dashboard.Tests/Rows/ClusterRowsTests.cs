@@ -30,6 +30,7 @@ public sealed class ClusterRowsTests
     public void Pages_ThatReadAtDifferentTimes_KnowTheSame() =>
         Gen.Int[0, 999_999]
             .Array[1, 80]
+            .Seeded()
             .Sample(steps =>
             {
                 var rows = new ClusterRows();

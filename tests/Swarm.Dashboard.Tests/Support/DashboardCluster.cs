@@ -5,7 +5,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>A cluster with one manager and two workers, and its dashboard. Each test uses its own services.</summary>
+/// <summary>A cluster with one manager and two workers, and its dashboard, for one test.</summary>
 public sealed class DashboardCluster : IAsyncLifetime
 {
     internal TestCluster Cluster { get; private set; } = null!;

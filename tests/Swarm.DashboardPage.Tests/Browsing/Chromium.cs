@@ -10,8 +10,6 @@ internal sealed class Chromium : IAsyncDisposable
     // The exit code of a program that a signal ended is this number and the number of the signal.
     private const int SignalBase = 128;
 
-    private static readonly string[] Names = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
-
     // Without the last argument, Chromium ends if the process that draws has failed three times. This can happen on a busy machine.
     private static readonly string[] Arguments = ["--disable-gpu", "--disable-quic", "--disable-gpu-process-crash-limit"];
 
@@ -41,7 +39,7 @@ internal sealed class Chromium : IAsyncDisposable
         return _browser ??= await Puppeteer.LaunchAsync(
             new LaunchOptions
             {
-                ExecutablePath = FindProgram(),
+                ExecutablePath = TestMachine.FindProgram(TestMachine.Browser),
                 Timeout = (int)TestLimits.Hang.TotalMilliseconds,
                 ProtocolTimeout = (int)TestLimits.Hang.TotalMilliseconds,
 
@@ -59,11 +57,4 @@ internal sealed class Chromium : IAsyncDisposable
             await _browser.DisposeAsync();
         }
     }
-
-    private static string FindProgram() =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "")
-            .Split(':')
-            .SelectMany(static folder => Names.Select(name => Path.Combine(folder, name)))
-            .FirstOrDefault(File.Exists)
-        ?? throw new InvalidOperationException("These tests need Chromium, but PATH does not contain it. Install the package chromium.");
 }

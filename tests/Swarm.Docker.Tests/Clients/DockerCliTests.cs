@@ -23,6 +23,7 @@ public sealed class DockerCliTests
         """;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Tour_WithTheDockerCommandOnce_EndsWithZero()
     {
         ToolResult tour = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "run.sh"), null, "--docker-cli", "--once", "--no-compile");

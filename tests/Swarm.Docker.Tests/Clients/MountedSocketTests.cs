@@ -13,6 +13,7 @@ namespace Swarm.DockerClients.Tests;
 /// Deploys the stacks of tools that mount Docker's socket, and sends the requests of these tools through the socket in their containers.
 /// Prometheus is real.
 /// </summary>
+[Needs("prometheus")]
 public sealed class MountedSocketTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-tools-").FullName;
@@ -202,10 +203,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
             """
         );
 
-        // test.sh downloads the package.
-        string downloaded = Path.Combine(Tool.Root, "artifacts", "tools", "prometheus", "usr", "bin", "prometheus");
         string[] command = Node.Engine.CommandInNetwork(
-            File.Exists(downloaded) ? downloaded : "prometheus",
+            TestMachine.FindProgram("prometheus")!,
             $"--config.file={Path.Combine(_directory, "prometheus.yml")}",
             $"--storage.tsdb.path={Path.Combine(_directory, "prometheus")}",
             "--web.listen-address=127.0.0.1:9090"

@@ -12,6 +12,7 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Service_OnTwoEngines_IsReachableByNameAndPublishedPort()
     {
         for (int node = 0; node < 2; node++)

@@ -8,7 +8,7 @@ namespace Swarm.Docker.Testing;
 /// mounts and network. The script eng/engine.sh creates it. All its parts are removed when this object is disposed or when its process ends
 /// for any reason. The engine contains the image <see cref="Image"/>. Not thread-safe: run one command at a time.
 /// </summary>
-public sealed class PrivateEngine : IAsyncDisposable
+public sealed partial class PrivateEngine : IAsyncDisposable
 {
     /// <summary>
     /// The image that each engine contains. By default, it runs until it is stopped. Its command <c>web</c> serves a page on port $PORT, or
@@ -165,10 +165,14 @@ public sealed class PrivateEngine : IAsyncDisposable
     /// <summary>Removes the engine, its containers and all its files.</summary>
     public async ValueTask DisposeAsync()
     {
+        KeepLog();
         _script.StandardInput.Close();
         await _script.WaitForExitAsync(CancellationToken.None);
         _script.Dispose();
     }
+
+    // The benchmarks compile this file, too. Only the tests keep the log.
+    partial void KeepLog();
 
     // The disk is mounted only in the mount namespace of the engine. So the path leads through one of its processes.
     private string Ballast =>

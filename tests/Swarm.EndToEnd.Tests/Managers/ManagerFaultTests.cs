@@ -14,6 +14,7 @@ namespace Swarm.Managers.Tests;
 /// </remarks>
 [Collection(nameof(ManagerFaultTests))]
 [CollectionDefinition(nameof(ManagerFaultTests), DisableParallelization = true)] // The tests measure times.
+[Needs(TestMachine.Root, "ip", "nsenter")]
 public sealed class ManagerFaultTests
 {
     // The memory use of the checker grows with the length of the history. So each history ends after this number of kills.

@@ -8,6 +8,7 @@ namespace Swarm.Managers.Tests;
 /// Upgrades a running cluster from the commit in <c>eng/previous-version</c>, one node after the other, while clients read and write.
 /// </summary>
 [Collection(nameof(ManagerFaultTests))]
+[Needs(TestMachine.Root, "ip", "nsenter", "git")]
 public sealed class UpgradeTests
 {
     private const int Managers = 3;

@@ -21,6 +21,7 @@ public sealed class ClusterMappingTests
                 Gen.Bool,
                 Gen.Bool
             )
+            .Seeded()
             .Sample(
                 static (names, limit, numbers, hasDriver, isLocked) =>
                 {

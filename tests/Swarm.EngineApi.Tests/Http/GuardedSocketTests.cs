@@ -27,6 +27,7 @@ public sealed class GuardedSocketTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Bind_WithAGroup_ItsMembersCanConnect()
     {
         // Each user can give files to its own group.

@@ -29,12 +29,14 @@ public sealed class EngineJsonTests
 
     [Fact]
     public void Write_AnyText_IsReadAgain() =>
-        Gen.String.Sample(text =>
-        {
-            string valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
-            return JsonSerializer.Deserialize<string>(EngineJson.Write(valid).Span) == valid
-                && JsonSerializer.Deserialize<string>(EngineJson.Write(valid, escapesHtml: true).Span) == valid;
-        });
+        Gen
+            .String.Seeded()
+            .Sample(text =>
+            {
+                string valid = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
+                return JsonSerializer.Deserialize<string>(EngineJson.Write(valid).Span) == valid
+                    && JsonSerializer.Deserialize<string>(EngineJson.Write(valid, escapesHtml: true).Span) == valid;
+            });
 
     [Fact]
     public void Write_Message_HasTheOrderOfItsProperties_SortedMaps_AndALineEnd()

@@ -37,6 +37,7 @@ public sealed class GoJsonSyntaxTests
         Gen.Char["{}[]:,\"\\/truefalsn0123.+-eE \n"]
             .Array[0, 12]
             .Select(static chars => new string(chars))
+            .Seeded()
             .Sample(static text =>
             {
                 byte[] bytes = Encoding.UTF8.GetBytes(text);

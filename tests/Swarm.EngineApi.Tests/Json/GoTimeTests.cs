@@ -20,5 +20,5 @@ public sealed class GoTimeTests
 
     [Fact]
     public void Nanoseconds_AnyDuration_IsConvertedBack() =>
-        Gen.Long.Sample(static value => GoTime.ToNanoseconds(GoTime.FromNanoseconds(value)) == value);
+        Gen.Long.Seeded().Sample(static value => GoTime.ToNanoseconds(GoTime.FromNanoseconds(value)) == value);
 }

@@ -8,9 +8,15 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Networks;
 
-public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class NetworkRoutesTests : IAsyncLifetime
 {
-    private EngineApp App => cluster.App;
+    private readonly EngineCluster _cluster = new();
+
+    private EngineApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task Overlay_CreatedAndRemoved_HasDockersResponses()
@@ -46,7 +52,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     public async Task List_BothSides_AreMergedAndFiltered()
     {
         string id = (await CreateAsync("""{"Name":"merged","Driver":"overlay"}""")).Json.GetProperty("Id").GetString()!;
-        cluster.Engine.Objects["/networks"] = $$$"""
+        _cluster.Engine.Objects["/networks"] = $$$"""
             [{"Name":"bridge","Id":"e1","Labels":{}},{"Name":"merged","Id":"e2","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]
             """;
 
@@ -67,7 +73,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     [InlineData("ingress", true)]
     public async Task Get_IdThatAContainerShows_HasTheScopeOfTheCluster(string name, bool isIngress)
     {
-        cluster.Engine.Objects["/networks/e7"] = $$$"""
+        _cluster.Engine.Objects["/networks/e7"] = $$$"""
             {"Name":"{{{name}}}","Id":"e7","Scope":"local","Driver":"swarm-1","Ingress":false,"Labels":{"swarm.ext.v1.network.id":"n7"},"Containers":{}}
             """;
 
@@ -96,16 +102,16 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         )
             .Json.GetProperty("ID")
             .GetString()!;
-        cluster.Engine.Objects["/networks"] = $$$"""
+        _cluster.Engine.Objects["/networks"] = $$$"""
             [{"Name":"busy-swarm-1","Id":"e3","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}},
              {"Name":"busy","Id":"e4","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]
             """;
-        cluster.Engine.Objects["/networks/e3"] = """{"Containers":{"c1":{"Name":"user.1"}}}""";
-        cluster.Engine.Objects["/networks/e4"] = """{"Containers":{"c2":{"Name":"mine"}}}""";
+        _cluster.Engine.Objects["/networks/e3"] = """{"Containers":{"c1":{"Name":"user.1"}}}""";
+        _cluster.Engine.Objects["/networks/e4"] = """{"Containers":{"c2":{"Name":"mine"}}}""";
 
         await EngineCluster.WaitAsync(App, static state => state.GetByName<Service>("user") is { Endpoint.VirtualIps.Count: > 0 });
         JsonElement network = (await App.GetAsync("/networks/busy?verbose=true&scope=swarm")).Json;
-        cluster.Engine.Objects["/networks/e3"] = cluster.Engine.Objects["/networks/e4"] = """{"Containers":{}}""";
+        _cluster.Engine.Objects["/networks/e3"] = _cluster.Engine.Objects["/networks/e4"] = """{"Containers":{}}""";
         JsonElement empty = (await App.GetAsync("/networks/busy")).Json;
         EngineResponse removed = await App.SendAsync(HttpMethod.Delete, "/networks/busy");
 
@@ -122,7 +128,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     [Fact]
     public async Task Request_ForANetworkOfTheEngine_IsForwarded()
     {
-        cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"}]""";
+        _cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"}]""";
 
         foreach (
             EngineResponse response in (EngineResponse[])
@@ -149,8 +155,8 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
             "/services/create",
             """{"Name":"pruner","TaskTemplate":{"ContainerSpec":{"Image":"nginx"},"Networks":[{"Target":"active"}]}}"""
         );
-        cluster.Engine.Objects["POST /networks/prune"] = """{"NetworksDeleted":["mine"]}""";
-        cluster.Engine.Changes.Clear();
+        _cluster.Engine.Objects["POST /networks/prune"] = """{"NetworksDeleted":["mine"]}""";
+        _cluster.Engine.Changes.Clear();
 
         EngineResponse response = await App.SendAsync(
             HttpMethod.Post,
@@ -160,7 +166,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         Assert.Equal("""{"NetworksDeleted":["old","mine"]}""" + "\n", response.Body);
         Assert.Equal(
             "/networks/prune" + EngineCluster.Filters("""{"label":["prune=yes"],"label!":["swarm.ext.v1.network.id"]}"""),
-            Assert.Single(cluster.Engine.Changes).Trim()
+            Assert.Single(_cluster.Engine.Changes).Trim()
         );
         Assert.Equal(
             (200, 404),
@@ -173,22 +179,22 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     public async Task Prune_KeepsALabel_TheEngineGetsOnlyThisLabel()
     {
         string path = "/networks/prune" + EngineCluster.Filters("""{"label":["none"],"label!":["keep"]}""");
-        cluster.Engine.Changes.Clear();
+        _cluster.Engine.Changes.Clear();
 
         await App.SendAsync(HttpMethod.Post, path);
 
-        Assert.Equal(path, Assert.Single(cluster.Engine.Changes).Trim());
+        Assert.Equal(path, Assert.Single(_cluster.Engine.Changes).Trim());
     }
 
     [Fact]
     public async Task Container_InANetworkOfTheCluster_CanUseItsId()
     {
         string id = (await CreateAsync("""{"Name":"joined","Driver":"overlay","Attachable":true}""")).Json.GetProperty("Id").GetString()!;
-        cluster.Engine.Objects["/networks"] =
+        _cluster.Engine.Objects["/networks"] =
             $$$"""[{"Name":"joined-swarm-1","Id":"e8","Labels":{"swarm.ext.v1.network.id":"{{{id}}}"}}]""";
-        cluster.Engine.Objects["/containers/new/json"] =
+        _cluster.Engine.Objects["/containers/new/json"] =
             """{"State":{"Running":false},"NetworkSettings":{"Networks":{"joined-swarm-1":{}}}}""";
-        cluster.Engine.Changes.Clear();
+        _cluster.Engine.Changes.Clear();
 
         await App.PostAsync(
             "/v1.41/containers/create",
@@ -218,7 +224,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
                 """/networks/joined-swarm-1/disconnect {"Container":"new"}""",
                 """/networks/joined-swarm-1/connect {"Container":"new","EndpointConfig":{"Aliases":["b"]}}""",
             ],
-            cluster.Engine.Changes
+            _cluster.Engine.Changes
         );
     }
 
@@ -261,7 +267,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     {
         await CreateAsync("""{"Name":"closed","Driver":"overlay"}""");
         await CreateAsync("""{"Name":"open","Driver":"overlay","Attachable":true}""");
-        cluster.Engine.Objects.Remove("/networks");
+        _cluster.Engine.Objects.Remove("/networks");
         const string Text =
             "Could not attach to network closed: rpc error: code = PermissionDenied desc = network closed not manually attachable";
 
@@ -290,7 +296,7 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
     public async Task Request_Invalid_HasDockersError()
     {
         await CreateAsync("""{"Name":"twice","Driver":"overlay"}""");
-        cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"},{"Name":"twice","Id":"e5"}]""";
+        _cluster.Engine.Objects["/networks"] = """[{"Name":"mine","Id":"e4"},{"Name":"twice","Id":"e5"}]""";
         static string Conflict(string name) => $"network with name {name} already exists";
 
         foreach (

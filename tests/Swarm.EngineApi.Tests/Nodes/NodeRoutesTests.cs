@@ -6,13 +6,19 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Nodes;
 
-public sealed class NodeRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class NodeRoutesTests : IAsyncLifetime
 {
+    private readonly EngineCluster _cluster = new();
+
     private const string Unchanged = """{"Labels":{},"Role":"manager","Availability":"active"}""";
 
-    private EngineApp App => cluster.App;
+    private EngineApp App => _cluster.App;
 
     private string Id => App.Node.NodeId;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task Get_ByIdNameAndPrefix_ReturnsTheNode()

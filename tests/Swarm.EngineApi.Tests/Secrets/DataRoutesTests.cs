@@ -5,9 +5,15 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests.Secrets;
 
 /// <summary>Secrets and configs have the same routes.</summary>
-public sealed class DataRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class DataRoutesTests : IAsyncLifetime
 {
-    private EngineApp App => cluster.App;
+    private readonly EngineCluster _cluster = new();
+
+    private EngineApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Theory]
     [InlineData("secret", """{"Name":"life","Labels":{"env":"dev"}}""")]

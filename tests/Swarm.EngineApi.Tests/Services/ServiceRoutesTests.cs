@@ -6,11 +6,17 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Services;
 
-public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class ServiceRoutesTests : IAsyncLifetime
 {
+    private readonly EngineCluster _cluster = new();
+
     private const string Credentials = "eyJ1c2VybmFtZSI6ImFkYSJ9";
 
-    private EngineApp App => cluster.App;
+    private EngineApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task Service_CreatedAndRemoved_HasDockersResponses()
@@ -282,7 +288,7 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
         GetTask(response).GetProperty("ContainerSpec").GetProperty("Image").GetString()!;
 
     private string? GetStoredCredentials(string name) =>
-        cluster.State.GetByName<Service>(name)!.Spec.Task.Container.PullOptions?.RegistryAuth;
+        _cluster.State.GetByName<Service>(name)!.Spec.Task.Container.PullOptions?.RegistryAuth;
 
     private Task<EngineResponse> CreateAsync(string name) => App.PostAsync("/services/create", CreateSpec(name, "nginx:1"));
 

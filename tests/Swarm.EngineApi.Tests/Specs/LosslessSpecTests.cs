@@ -24,27 +24,29 @@ public sealed class LosslessSpecTests
     ];
 
     [Fact]
-    public void Spec_ReadAndSentBack_IsEqual() => RandomMessages.Containers.Sample(AssertIsEqual);
+    public void Spec_ReadAndSentBack_IsEqual() => RandomMessages.Containers.Seeded().Sample(AssertIsEqual);
 
     [Fact]
-    public void Spec_OfOtherWorkReadAndSentBack_IsEqual() => RandomMessages.OtherWork.Sample(AssertIsEqual);
+    public void Spec_OfOtherWorkReadAndSentBack_IsEqual() => RandomMessages.OtherWork.Seeded().Sample(AssertIsEqual);
 
     [Fact]
     public void Spec_ReadAndSentBackForANewService_LooksEqual() =>
-        RandomMessages.Containers.Sample(static stored =>
-        {
-            ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
+        RandomMessages
+            .Containers.Seeded()
+            .Sample(static stored =>
+            {
+                ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
 
-            Assert.Equal(Write(stored), Write(copy));
-            Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
-        });
+                Assert.Equal(Write(stored), Write(copy));
+                Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
+            });
 
     [Fact]
     public void Spec_EachPropertyOfTheMessages_HasAStoredValue()
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var all = new HashSet<string>(StringComparer.Ordinal);
-        RandomMessages.Containers.Sample(stored => AddFilled(Read(stored), seen), iter: 2000, threads: 1);
+        RandomMessages.Containers.Seeded().Sample(stored => AddFilled(Read(stored), seen), iter: 2000, threads: 1);
         AddProperties(typeof(DockerServiceSpec), all);
 
         Assert.Equal(Unused, all.Except(seen).Order(StringComparer.Ordinal));

@@ -111,6 +111,7 @@ public sealed class EngineMachineTests
     public void AnyHistory_AlwaysLeadsToAnAttempt_WithinTheLongestDelay() =>
         Gen.Int[0, 5]
             .Array[0, 40]
+            .Seeded()
             .Sample(inputs =>
             {
                 var machine = new EngineMachine(CheckInterval, RetryDelay);

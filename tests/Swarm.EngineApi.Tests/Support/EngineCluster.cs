@@ -9,9 +9,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>
-/// A cluster with one manager for all tests of a class. Each test uses its own objects. The Docker Engine of the node has fixed responses.
-/// </summary>
+/// <summary>A cluster with one manager, for one test. The Docker Engine of the node has fixed responses.</summary>
 public sealed class EngineCluster : IAsyncLifetime
 {
     private readonly EngineKit _kit = new();

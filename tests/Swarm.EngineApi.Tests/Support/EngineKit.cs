@@ -95,6 +95,8 @@ internal sealed class EngineKit : IAsyncDisposable
             options,
             new SwarmNodeDependencies
             {
+                Ids = TestIds.Create(),
+                Seed = TestIds.NextSeed(),
                 Executors = [new InProcessExecutor(mailboxes).Register(Work, place.WorkAsync)],
                 Identity = place.Identity,
                 Tasks = new InMemoryTaskStateStore(),

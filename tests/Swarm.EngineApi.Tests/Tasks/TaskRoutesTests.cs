@@ -7,9 +7,15 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests.Tasks;
 
 /// <summary>The node runs no containers, so the tasks wait.</summary>
-public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class TaskRoutesTests : IAsyncLifetime
 {
-    private EngineApp App => cluster.App;
+    private readonly EngineCluster _cluster = new();
+
+    private EngineApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task List_UpToDate_ContainsOnlyTasksWithTheCurrentSpec()

@@ -5,8 +5,10 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Volumes;
 
-public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+public sealed class VolumeRoutesTests : IAsyncLifetime
 {
+    private readonly EngineCluster _cluster = new();
+
     // The managers also change the volume, because its plugin does not exist.
     private Task<EngineResponse> DrainAsync(string name) =>
         EngineKit.UpdateAsync(async () =>
@@ -25,7 +27,11 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
         "CapacityRange":{"RequiredBytes":0,"LimitBytes":0},"Availability":"active"},"Driver":"csi-nosuch"
         """;
 
-    private EngineApp App => cluster.App;
+    private EngineApp App => _cluster.App;
+
+    public ValueTask InitializeAsync() => _cluster.InitializeAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
     public async Task ClusterVolume_CreatedChangedAndRemoved_HasDockersResponses()
@@ -50,7 +56,7 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
     public async Task List_BothSides_AreMerged()
     {
         await CreateAsync("listed");
-        cluster.Engine.Objects["/volumes"] = """{"Volumes":[{"Name":"local1"}],"Warnings":["w"]}""";
+        _cluster.Engine.Objects["/volumes"] = """{"Volumes":[{"Name":"local1"}],"Warnings":["w"]}""";
 
         JsonElement list = (await App.GetAsync("/volumes")).Json;
         JsonElement old = (await App.GetAsync("/v1.41/volumes")).Json;
@@ -65,7 +71,7 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
     public async Task Request_ForAVolumeOfTheEngine_IsForwarded()
     {
         await CreateAsync("both");
-        cluster.Engine.Objects["/volumes/both"] = "{}";
+        _cluster.Engine.Objects["/volumes/both"] = "{}";
 
         Assert.Equal(FixedEngine.Response, (await App.GetAsync("/volumes/both")).Json.GetString());
         Assert.Equal(FixedEngine.Response, (await App.SendAsync(HttpMethod.Delete, "/volumes/both")).Json.GetString());
@@ -78,7 +84,7 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
     public async Task Remove_EngineDoesNotRespond_DeletesTheClusterVolumeOnlyByItsId()
     {
         string id = (await CreateAsync("kept")).Json.GetProperty("ClusterVolume").GetProperty("ID").GetString()!;
-        cluster.Engine.IsStopped = true;
+        _cluster.Engine.IsStopped = true;
         try
         {
             EngineResponse[] rejected =
@@ -89,14 +95,14 @@ public sealed class VolumeRoutesTests(EngineCluster cluster) : IClassFixture<Eng
             Assert.All(rejected, static response =>
                 Assert.Equal((503, "the Docker Engine does not respond"), (response.Status, response.Error))
             );
-            Assert.False(cluster.State.Get<Volume>(id)!.PendingDelete);
+            Assert.False(_cluster.State.Get<Volume>(id)!.PendingDelete);
 
             EngineResponse removed = await App.SendAsync(HttpMethod.Delete, $"/volumes/{id}?force=1");
             Assert.Equal((204, ""), (removed.Status, removed.Body));
         }
         finally
         {
-            cluster.Engine.IsStopped = false;
+            _cluster.Engine.IsStopped = false;
         }
     }
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 
 namespace Swarm.Hosting.Tests;
 
@@ -9,12 +8,12 @@ public sealed class FirstStartSimulationTests
     [Fact]
     public void Seeds_WithFaults_NeverMakeTwoClusters_AndOneWhenAllPeersRespond()
     {
-        int first = Read("SWARM_PEERS_SIM_FIRST") ?? 1;
-        int count = Read("SWARM_PEERS_SIM_COUNT") ?? TestSeeds.Of(20_000, few: 2_000);
+        ulong[] seeds = TestSeeds.Of(fast: 1_000, all: 20_000);
+        int count = seeds.Length;
         int formed = 0;
-        foreach (int seed in Enumerable.Range(first, count))
+        foreach (ulong seed in seeds)
         {
-            var world = new FirstStartWorld((ulong)seed, FirstStartBug.None);
+            var world = new FirstStartWorld(seed, FirstStartBug.None);
             string? violation = world.Run();
             Assert.True(violation is null, $"seed {seed}: {violation}");
             formed += world.IsFormed ? 1 : 0;
@@ -28,7 +27,4 @@ public sealed class FirstStartSimulationTests
     [InlineData(FirstStartBug.ListIsNotStored)]
     public void Simulation_WithAPlantedBug_FindsTwoClusters(FirstStartBug bug) =>
         Assert.Contains(Enumerable.Range(1, 20_000), seed => new FirstStartWorld((ulong)seed, bug).Run() == "two clusters");
-
-    private static int? Read(string variable) =>
-        Environment.GetEnvironmentVariable(variable) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 }

@@ -172,7 +172,8 @@ public sealed class PeerHostsTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
         builder
-            .Services.AddSwarmNode(node =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(node =>
                 (node.Peers, node.Secret, node.Listen, node.StateDirectory, node.ForceNewCluster) = (
                     peers ?? _peers,
                     PeersTests.Secret,

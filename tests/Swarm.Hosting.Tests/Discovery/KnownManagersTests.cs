@@ -17,6 +17,8 @@ public sealed class KnownManagersTests
             new SwarmNodeOptions(),
             new SwarmNodeDependencies
             {
+                Ids = TestIds.Create(),
+                Seed = TestIds.NextSeed(),
                 Executors = [],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),

@@ -180,7 +180,8 @@ public sealed class HealthTests : IDisposable
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();
         builder
-            .Services.AddSwarmNode(o =>
+            .Services.AddFixedIds()
+            .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
                 o.Listen = AddSwarmNodeTests.FreeAddress();

@@ -6,7 +6,7 @@ public sealed class LeaseSimulationTests
 {
     private static readonly TimeSpan AllowedStopTime = LeaseTimes.Default.EndAfter - LeaseTimes.Default.StopAfter;
 
-    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestSeeds.Of(40)).Select(static seed => (ulong)seed)];
+    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 6, all: 40)];
 
     [Fact]
     public void HealthyCluster_AllWorkRunsSoon()

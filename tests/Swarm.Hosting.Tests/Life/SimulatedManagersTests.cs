@@ -9,32 +9,29 @@ namespace Swarm.Hosting.Tests.Life;
 /// </summary>
 public sealed class SimulatedManagersTests
 {
-    private const int DefaultSeeds = 100;
+    private const int AllSeeds = 100;
 
-    // The script sets these variables.
-    private static readonly string? First = Environment.GetEnvironmentVariable("SWARM_MANAGERS_SIM_FIRST");
-    private static readonly string? Count = Environment.GetEnvironmentVariable("SWARM_MANAGERS_SIM_COUNT");
+    // The script sets this variable.
     private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_MANAGERS_SIM_ACTIONS");
 
     [Fact]
     public void RandomScenarios_EndAsCommandedLast()
     {
-        ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = Count is null ? TestSeeds.Of(DefaultSeeds) : int.Parse(Count, CultureInfo.InvariantCulture);
-        if (count == 1)
+        ulong[] seeds = TestSeeds.Of(fast: 8, all: AllSeeds);
+        if (seeds is [ulong first])
         {
             Replay(Actions is null ? new SimulatedScenario(first) : new SimulatedScenario(first, ParseActions(Actions)));
             return;
         }
 
         var reports = new List<string>();
-        var scenarios = new SimulatedScenarios(first, count, First is null ? reports.Add : Console.WriteLine);
+        var scenarios = new SimulatedScenarios(seeds, TestSeeds.AreChosen ? Console.WriteLine : reports.Add);
         IReadOnlyCollection<ulong> failed = scenarios.Run();
 
         Assert.True(failed.Count == 0, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
 
         // If a kind of action never had an effect, the scenarios did not test it.
-        if (count >= DefaultSeeds)
+        if (seeds.Length >= AllSeeds)
         {
             Assert.All(Enum.GetValues<SimulatedActionKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
         }

@@ -5,10 +5,9 @@ using System.Diagnostics;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>Runs many <see cref="SimulatedScenario"/>s at the same time, one on each processor.</summary>
-/// <param name="first">The first seed.</param>
-/// <param name="count">The number of seeds.</param>
+/// <param name="seeds">The seeds.</param>
 /// <param name="report">Receives the progress and each failure, one call at a time.</param>
-internal sealed class SimulatedScenarios(ulong first, int count, Action<string> report)
+internal sealed class SimulatedScenarios(ulong[] seeds, Action<string> report)
 {
     // To find the shortest scenario, a failed scenario runs about 20 times. If many scenarios fail, they usually fail for the same reason.
     private const int MaxShrunk = 5;
@@ -30,7 +29,7 @@ internal sealed class SimulatedScenarios(ulong first, int count, Action<string> 
         _time.Start();
 
         // A simulation uses only one thread, and must not share it with other work.
-        Thread[] threads = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, count)).Select(_ => new Thread(RunSeeds))];
+        Thread[] threads = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, seeds.Length)).Select(_ => new Thread(RunSeeds))];
         Array.ForEach(threads, static thread => thread.Start());
         Array.ForEach(threads, static thread => thread.Join());
         Report($"actions with an effect: {string.Join(", ", _effects.Select(static e => $"{e.Key} {e.Value}"))}");
@@ -39,9 +38,10 @@ internal sealed class SimulatedScenarios(ulong first, int count, Action<string> 
 
     private void RunSeeds()
     {
+        int count = seeds.Length;
         for (int next = Interlocked.Increment(ref _started); next <= count; next = Interlocked.Increment(ref _started))
         {
-            var scenario = new SimulatedScenario(first + (ulong)next - 1);
+            var scenario = new SimulatedScenario(seeds[next - 1]);
             SimulatedResult result = scenario.Run();
             AddEffects(result.Effects);
             if (result.Error is { } error)

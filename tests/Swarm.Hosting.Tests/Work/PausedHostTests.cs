@@ -11,6 +11,8 @@ using Swarm.Client;
 namespace Swarm.Hosting.Tests.Work;
 
 /// <summary>Pauses the process of a host during a job. This process is the test program: it runs the same test, with a variable.</summary>
+[Level(TestLevel.Long)]
+[Needs("kill")]
 public sealed class PausedHostTests : IDisposable
 {
     private const string HomeVariable = "SWARM_TEST_PAUSED_HOST";
@@ -138,7 +140,7 @@ public sealed class PausedHostTests : IDisposable
     {
         string program = Path.ChangeExtension(typeof(PausedHostTests).Assembly.Location, null);
         Process process = Process.Start(
-            new ProcessStartInfo(program, ["-class", typeof(PausedHostTests).FullName!])
+            new ProcessStartInfo(program, ["--filter-trait", "Level=Long", "--filter-class", typeof(PausedHostTests).FullName!])
             {
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,

@@ -39,14 +39,16 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
         builder.Logging.ClearProviders().AddProvider(this);
         builder.Services.AddSingleton(Reports);
         add(
-            builder.Services.AddSwarmNode(o =>
-            {
-                o.StateDirectory = _directory;
-                o.Listen = Address;
+            builder
+                .Services.AddFixedIds()
+                .AddSwarmNode(o =>
+                {
+                    o.StateDirectory = _directory;
+                    o.Listen = Address;
 
-                // A busy machine must not stop leader-only work.
-                o.LeaseDuration = TimeSpan.FromSeconds(15);
-            })
+                    // A busy machine must not stop leader-only work.
+                    o.LeaseDuration = TimeSpan.FromSeconds(15);
+                })
         );
         using IHost host = builder.Build();
         Node = host.Services.GetRequiredService<SwarmNode>();

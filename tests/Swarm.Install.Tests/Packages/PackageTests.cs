@@ -35,6 +35,7 @@ public sealed partial class PackageTests(PackedPackages packages)
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void Readme_LinksToTheCommitOfThePackage()
     {
         string commit = Commit().Match(PackedPackages.Read(packages.PathOf("Swarm.Client"), "Swarm.Client.nuspec")).Groups[1].Value;

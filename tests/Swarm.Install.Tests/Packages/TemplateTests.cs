@@ -3,6 +3,7 @@ namespace Swarm.Packages.Tests;
 
 /// <summary>Tests the templates for <c>dotnet new</c> as a developer uses them, with the packages of this repository.</summary>
 [Collection(PackedPackages.Name)]
+[Level(TestLevel.Smoke)]
 public sealed class TemplateTests(PackedPackages packages)
 {
     // In C#, this name needs another form: my_shop.

@@ -3,6 +3,7 @@ namespace Swarm.Packages.Tests;
 
 /// <summary>Tests the .NET tool as a user installs it.</summary>
 [Collection(PackedPackages.Name)]
+[Level(TestLevel.Smoke)]
 public sealed class ToolTests(PackedPackages packages)
 {
     [Fact]

@@ -14,6 +14,7 @@ public sealed class VxlanEncryptionTests
     ];
 
     [Theory]
+    [Level(TestLevel.Smoke)]
     [InlineData(false)]
     [InlineData(true)]
     public void EncryptedNetwork_IsEspOnTheWire_AndNothingElse(bool isV6)

@@ -8,6 +8,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Tests that no request fails while tasks are added and removed under load.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int Clients = 16;

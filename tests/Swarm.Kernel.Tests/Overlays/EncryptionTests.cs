@@ -10,6 +10,8 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// Tests an overlay network with encrypted tunnels. In eng/kernel-tests.sh, iptables drops packets without encryption. On other kernels,
 /// nftables does it.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class EncryptionTests : IAsyncDisposable
 {
     private const int ProtocolNotSupported = 93;

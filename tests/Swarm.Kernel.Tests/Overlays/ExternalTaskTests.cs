@@ -12,6 +12,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Tests tasks that another program connects, ports on one address of the host, and the time for idle connections.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class ExternalTaskTests : IAsyncDisposable
 {
     private const string LinkName = "ext1";

@@ -10,6 +10,8 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// Tests random sequences of desired states, with damage by other programs between them. After each step, the kernel must have exactly the
 /// desired state.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class HistoryTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Histories = 200;

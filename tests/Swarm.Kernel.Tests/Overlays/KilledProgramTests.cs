@@ -6,6 +6,8 @@ using Swarm.Networking;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Kills a program repeatedly while it changes the kernel. The next run must repair the incomplete state.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class KilledProgramTests : IDisposable
 {
     // In the separate kernel, each program needs seconds to start.
@@ -83,7 +85,7 @@ public sealed class KilledProgramTests : IDisposable
 
     private Process Run(string arguments)
     {
-        string program = Path.Combine(AppContext.BaseDirectory, "..", "..", "swarm-net", "release", "swarm-net");
+        string program = TestMachine.BuiltProgram("swarm-net");
         return _host.Run(() =>
             Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!
         );

@@ -6,18 +6,14 @@ using Swarm.Networking;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Tests the commands in the README of Swarm.Networking.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed partial class NetworkingDocumentTests
 {
     [Fact]
     public void Commands_ApplyTheFile_AndLeaveNothing()
     {
-        string root = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(root, "Swarm.sln")))
-        {
-            root = Path.GetDirectoryName(root) ?? throw new IOException("Swarm.sln was not found in a parent folder of the tests");
-        }
-
-        string document = File.ReadAllText(Path.Combine(root, "src", "Swarm.Networking", "README.md"));
+        string document = File.ReadAllText(Path.Combine(TestMachine.Repository, "src", "Swarm.Networking", "README.md"));
         DirectoryInfo folder = Directory.CreateTempSubdirectory();
         using NetworkNamespace host = NetworkNamespace.Create();
         try
@@ -30,7 +26,7 @@ public sealed partial class NetworkingDocumentTests
                 RedirectStandardError = true,
             };
             start.Environment["PATH"] =
-                Path.Combine(root, "artifacts/bin/swarm-net/release") + ":" + Environment.GetEnvironmentVariable("PATH");
+                Path.GetDirectoryName(TestMachine.BuiltProgram("swarm-net")) + ":" + Environment.GetEnvironmentVariable("PATH");
             using Process process = host.Run(() => Process.Start(start)!);
             string output = process.StandardOutput.ReadToEnd();
             Assert.Equal("", process.StandardError.ReadToEnd());

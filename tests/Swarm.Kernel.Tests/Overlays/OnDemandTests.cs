@@ -7,6 +7,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Tests a service whose clients wait while it has no task. The best balancer is IPVS if it is available, otherwise nftables.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class OnDemandTests : IAsyncDisposable
 {
     private const string Id = "svcweb";

@@ -13,6 +13,8 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// <summary>
 /// Tests an overlay network on two hosts with the real kernel. Uses IPVS if it is available, otherwise the packet filter.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class OverlayTests : IAsyncDisposable
 {
     private readonly OverlayHosts _hosts = new(
@@ -27,6 +29,7 @@ public sealed class OverlayTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _hosts.DisposeAsync();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Tasks_ReachEachOther_AndTheServiceFromEverywhere()
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(2), _hosts.Start(2)];
@@ -56,6 +59,7 @@ public sealed class OverlayTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task PublishedPort_LeadsToAllTasks_FromOutside_TheHostItself_AndItsLoopback()
     {
         // No task runs on the first host.
@@ -236,6 +240,7 @@ public sealed class OverlayTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Names_LeadToServicesAndTasks_AtTheUsualAddress()
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(2)];

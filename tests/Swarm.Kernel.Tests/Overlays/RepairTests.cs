@@ -11,6 +11,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>Tests that changes by other programs are repaired, and that objects of other programs do not change.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class RepairTests : IAsyncDisposable
 {
     private readonly OverlayHosts _hosts = new(1, new HostNetworkingOptions { RepairInterval = TimeSpan.FromMilliseconds(200) });

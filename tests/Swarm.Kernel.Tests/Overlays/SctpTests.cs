@@ -12,6 +12,8 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// <summary>
 /// Tests SCTP. .NET has no SCTP sockets, so the test creates the first packet of each association itself (RFC 9260, 3.3.2).
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class SctpTests : IAsyncDisposable
 {
     private const byte Sctp = 132;

@@ -13,6 +13,8 @@ namespace Swarm.Kernel.Tests.Overlays;
 /// Tests that strangers, programs of a host and tasks cannot send packets into a network that they do not belong to. Each attack works without
 /// the rules for the tunnels, so the test shows that exactly these rules prevent it.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class TunnelAttackTests : IAsyncDisposable
 {
     private const string RemoveRules =

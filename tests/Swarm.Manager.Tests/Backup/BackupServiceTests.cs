@@ -20,69 +20,77 @@ public sealed class BackupServiceTests
 
     [Fact]
     public async Task Restore_OfAnyStore_MakesEqualObjectsWithNewVersions() =>
-        await Gen.ULong.SampleAsync(
-            async seed =>
-            {
-                await using BackupWorld from = await BackupWorld.StartAsync(
-                    RandomStore.Cluster("old-one"),
-                    RandomStore.Objects(seed),
-                    at: Then
-                );
-                await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [], seed % 2 == 0 ? Chunks : null);
-
-                RestoreResponse done = await to.RestoreAsync(await from.SaveAsync());
-
-                Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
-                Assert.Equal(((ulong)RandomStore.Content(from.State).Count, 0UL, false), (done.Restored, done.Present, done.Resumed));
-                Assert.All(to.State.All<Service>(), s =>
+        await Gen
+            .ULong.Seeded()
+            .SampleAsync(
+                async seed =>
                 {
-                    Assert.Equal(s.Meta.Version, s.SpecVersion);
-                    Assert.InRange(s.Meta.Version.Index, 2UL, to.State.Index);
-                    Assert.True(s.PreviousSpecVersion is null || s.PreviousSpecVersion.Index < s.SpecVersion.Index);
-                });
-                Assert.Equal(0, to.State.Count<ClusterTask>());
-                Assert.Equal(["node-of-new"], to.State.All<Node>().Select(static n => n.Id));
-            },
-            iter: 30
-        );
+                    await using BackupWorld from = await BackupWorld.StartAsync(
+                        RandomStore.Cluster("old-one"),
+                        RandomStore.Objects(seed),
+                        at: Then
+                    );
+                    await using BackupWorld to = await BackupWorld.StartAsync(
+                        RandomStore.Cluster("new"),
+                        [],
+                        seed % 2 == 0 ? Chunks : null
+                    );
+
+                    RestoreResponse done = await to.RestoreAsync(await from.SaveAsync());
+
+                    Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
+                    Assert.Equal(((ulong)RandomStore.Content(from.State).Count, 0UL, false), (done.Restored, done.Present, done.Resumed));
+                    Assert.All(to.State.All<Service>(), s =>
+                    {
+                        Assert.Equal(s.Meta.Version, s.SpecVersion);
+                        Assert.InRange(s.Meta.Version.Index, 2UL, to.State.Index);
+                        Assert.True(s.PreviousSpecVersion is null || s.PreviousSpecVersion.Index < s.SpecVersion.Index);
+                    });
+                    Assert.Equal(0, to.State.Count<ClusterTask>());
+                    Assert.Equal(["node-of-new"], to.State.All<Node>().Select(static n => n.Id));
+                },
+                iter: 30
+            );
 
     [Fact]
     public async Task Restore_ThatLosesItsLeaderAnywhere_IsFinishedByDoingItAgain() =>
-        await Gen.ULong.SampleAsync(
-            async seed =>
-            {
-                await using BackupWorld from = await BackupWorld.StartAsync(
-                    RandomStore.Cluster("old-one"),
-                    RandomStore.Objects(seed),
-                    at: Then
-                );
-                await using BackupWorld to = await BackupWorld.StartAsync(
-                    RandomStore.Cluster("new"),
-                    [],
-                    new BackupOptions { MaxEntryBytes = 2048, MaxPartBytes = 1024 },
-                    faults: seed
-                );
-                List<BackupPart> parts = await from.SaveAsync();
-                for (bool done = false; !done; )
+        await Gen
+            .ULong.Seeded()
+            .SampleAsync(
+                async seed =>
                 {
-                    try
+                    await using BackupWorld from = await BackupWorld.StartAsync(
+                        RandomStore.Cluster("old-one"),
+                        RandomStore.Objects(seed),
+                        at: Then
+                    );
+                    await using BackupWorld to = await BackupWorld.StartAsync(
+                        RandomStore.Cluster("new"),
+                        [],
+                        new BackupOptions { MaxEntryBytes = 2048, MaxPartBytes = 1024 },
+                        faults: seed
+                    );
+                    List<BackupPart> parts = await from.SaveAsync();
+                    for (bool done = false; !done; )
                     {
-                        await to.RestoreAsync(parts);
-                        done = true;
+                        try
+                        {
+                            await to.RestoreAsync(parts);
+                            done = true;
+                        }
+                        catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
+                        {
+                            await to.WaitForLeadershipAsync();
+                        }
                     }
-                    catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
-                    {
-                        await to.WaitForLeadershipAsync();
-                    }
-                }
 
-                Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
-                ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
-                Assert.False(settings.Annotations.Labels.ContainsKey(RestoreRun.UnfinishedLabel));
-                Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
-            },
-            iter: 20
-        );
+                    Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
+                    ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
+                    Assert.False(settings.Annotations.Labels.ContainsKey(RestoreRun.UnfinishedLabel));
+                    Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
+                },
+                iter: 20
+            );
 
     [Fact]
     public async Task Restore_IntoANewCluster_ReplacesItsDefaultNetworks()

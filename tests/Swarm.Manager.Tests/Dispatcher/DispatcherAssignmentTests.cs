@@ -308,7 +308,7 @@ public sealed class DispatcherAssignmentTests
 
     [Fact]
     public void Messages_RandomHistories_AlwaysResultInTheDesiredSet() =>
-        Gen.Int[0, 1_000_000].Sample(seed => RunHistory(new SeededRandom((ulong)seed)), iter: 300);
+        Gen.Int[0, 1_000_000].Seeded().Sample(seed => RunHistory(new SeededRandom((ulong)seed)), iter: 300);
 
     private static void RunHistory(SeededRandom random)
     {

@@ -14,7 +14,8 @@ public sealed class NetworkHistoryTests
     private static readonly string[] NodeIds = ["n0", "n1", "n2", "n3"];
 
     [Fact]
-    public void Nodes_AfterAnyHistory_HaveTheSameItemsAsANewNode() => Gen.Int[0, 1_000_000].Sample(seed => Run((ulong)seed), iter: 200);
+    public void Nodes_AfterAnyHistory_HaveTheSameItemsAsANewNode() =>
+        Gen.Int[0, 1_000_000].Seeded().Sample(seed => Run((ulong)seed), iter: 200);
 
     [Theory]
     [InlineData(1)]

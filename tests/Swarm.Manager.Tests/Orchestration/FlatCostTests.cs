@@ -30,7 +30,7 @@ public sealed class FlatCostTests
         Measure(nodes: 20);
         Dictionary<string, (long Reads, long Bytes)> small = Measure(nodes: 1_000);
         List<string> growing = [];
-        for (int nodes = 10_000; nodes <= TestSeeds.Of(100_000, few: 10_000); nodes *= 10)
+        for (int nodes = 10_000; nodes <= TestSeeds.Size(fast: 10_000, all: 100_000); nodes *= 10)
         {
             foreach ((string step, (long reads, long bytes)) in Measure(nodes))
             {

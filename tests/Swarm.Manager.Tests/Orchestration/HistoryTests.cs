@@ -20,7 +20,7 @@ public sealed class HistoryTests
     [Fact]
     public async Task Controllers_AfterAnyHistory_GiveWhatIsAskedForAndComeToRest()
     {
-        for (ulong seed = 1; seed <= (ulong)TestSeeds.Of(80); seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 10, all: 80))
         {
             await using var world = new World();
             Play(world, seed, checkCounts: true);

@@ -23,79 +23,86 @@ public sealed class WatchServiceTests : IAsyncDisposable
 
     [Fact]
     public async Task Watch_OverAnyHistory_TellsEachChangeOnceAndInOrder_OrEnds() =>
-        await Gen.ULong.SampleAsync(
-            async seed =>
-            {
-                var random = new SeededRandom(seed);
-                await using var one = new WatchServiceTests();
-                await one.StartAsync(new WatchOptions { MaxHistory = 8 });
-                var told = new List<(ulong Index, WatchActionKind Action, string Id)>();
-                var ids = new SortedSet<string>(StringComparer.Ordinal);
-                ulong lastSnapshot = 0;
-                var watches = new List<(ulong From, ulong Known, WatchStream Stream, Task Call)>();
-                for (int step = 0; step < 40; step++)
+        await Gen
+            .ULong.Seeded()
+            .SampleAsync(
+                async seed =>
                 {
-                    switch (random.NextUInt64() % 8)
+                    var random = new SeededRandom(seed);
+                    await using var one = new WatchServiceTests();
+                    await one.StartAsync(new WatchOptions { MaxHistory = 8 });
+                    var told = new List<(ulong Index, WatchActionKind Action, string Id)>();
+                    var ids = new SortedSet<string>(StringComparer.Ordinal);
+                    ulong lastSnapshot = 0;
+                    var watches = new List<(ulong From, ulong Known, WatchStream Stream, Task Call)>();
+                    for (int step = 0; step < 40; step++)
                     {
-                        case 0:
-                            (WatchStream stream, Task call) = one.Watch(new WatchRequest());
-                            await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
-                            ulong from = stream.Messages[0].Version.Index;
-                            Assert.Equal(one._log.Last, from);
-                            watches.Add((from, from, stream, call));
-                            break;
-                        case 1:
-                            ulong back = one._log.Last - Math.Min(one._log.Last, random.NextUInt64() % 14);
-                            (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = back } });
-                            await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
-                            watches.Add((back, back, stream, call));
-                            break;
-                        case 2 when random.NextUInt64() % 3 == 0:
-                            ids = ["s" + step];
-                            one._log.Install(new StoreSnapshot { Configs = { Config("s" + step, "x") } }, 1 + (random.NextUInt64() % 3));
-                            lastSnapshot = one._log.Last;
-                            break;
-                        default:
-                            one._log.Commit([.. Change(random, ids, one._log.Last + 1, told)]);
-                            break;
-                    }
-
-                    await one.WaitForHistoryAsync();
-                }
-
-                // Entries without changes create no messages. So commit one more change that all watches receive.
-                one._log.Commit(Create(Config("last", "x")));
-                told.Add((one._log.Last, WatchActionCreate, "last"));
-                foreach ((ulong from, _, WatchStream stream, Task call) in watches)
-                {
-                    bool ends = from < lastSnapshot;
-                    if (ends)
-                    {
-                        Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
-                    }
-                    else
-                    {
-                        await Task.WhenAny(stream.WaitUntilAsync(one._log.Last), call);
-                        if (call.IsFaulted)
+                        switch (random.NextUInt64() % 8)
                         {
-                            // A watch is rejected only if its version is older than the history. The rejection is immediate.
-                            Assert.Empty(stream.Messages);
-                            Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
-                            continue;
+                            case 0:
+                                (WatchStream stream, Task call) = one.Watch(new WatchRequest());
+                                await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
+                                ulong from = stream.Messages[0].Version.Index;
+                                Assert.Equal(one._log.Last, from);
+                                watches.Add((from, from, stream, call));
+                                break;
+                            case 1:
+                                ulong back = one._log.Last - Math.Min(one._log.Last, random.NextUInt64() % 14);
+                                (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = back } });
+                                await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
+                                watches.Add((back, back, stream, call));
+                                break;
+                            case 2 when random.NextUInt64() % 3 == 0:
+                                ids = ["s" + step];
+                                one._log.Install(
+                                    new StoreSnapshot { Configs = { Config("s" + step, "x") } },
+                                    1 + (random.NextUInt64() % 3)
+                                );
+                                lastSnapshot = one._log.Last;
+                                break;
+                            default:
+                                one._log.Commit([.. Change(random, ids, one._log.Last + 1, told)]);
+                                break;
                         }
+
+                        await one.WaitForHistoryAsync();
                     }
 
-                    (ulong, WatchActionKind, string)[] got =
-                    [
-                        .. stream.Messages.SelectMany(static m => m.Events.Select(e => (m.Version.Index, e.Action, e.Object.Config.Id))),
-                    ];
-                    (ulong, WatchActionKind, string)[] want = [.. told.Where(t => t.Index > from).Take(got.Length)];
-                    Assert.Equal(want, got);
-                    Assert.True(ends || got[^1] == (one._log.Last, WatchActionCreate, "last"));
-                }
-            },
-            iter: 40
-        );
+                    // Entries without changes create no messages. So commit one more change that all watches receive.
+                    one._log.Commit(Create(Config("last", "x")));
+                    told.Add((one._log.Last, WatchActionCreate, "last"));
+                    foreach ((ulong from, _, WatchStream stream, Task call) in watches)
+                    {
+                        bool ends = from < lastSnapshot;
+                        if (ends)
+                        {
+                            Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
+                        }
+                        else
+                        {
+                            await Task.WhenAny(stream.WaitUntilAsync(one._log.Last), call);
+                            if (call.IsFaulted)
+                            {
+                                // A watch is rejected only if its version is older than the history. The rejection is immediate.
+                                Assert.Empty(stream.Messages);
+                                Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
+                                continue;
+                            }
+                        }
+
+                        (ulong, WatchActionKind, string)[] got =
+                        [
+                            .. stream.Messages.SelectMany(static m =>
+                                m.Events.Select(e => (m.Version.Index, e.Action, e.Object.Config.Id))
+                            ),
+                        ];
+                        (ulong, WatchActionKind, string)[] want = [.. told.Where(t => t.Index > from).Take(got.Length)];
+                        Assert.Equal(want, got);
+                        Assert.True(ends || got[^1] == (one._log.Last, WatchActionCreate, "last"));
+                    }
+                },
+                iter: 40
+            );
 
     [Fact]
     public async Task Watch_ResumedFromBeforeASnapshot_IsAborted_AndFromAfterIt_Continues()

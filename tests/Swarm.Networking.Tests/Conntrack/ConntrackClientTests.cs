@@ -9,6 +9,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Tests.Conntrack;
 
 /// <summary>Tests connection tracking in one network namespace. Client, balancer and servers use different loopback addresses.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class ConntrackClientTests : IDisposable
 {
     private const ushort Port = 5000;

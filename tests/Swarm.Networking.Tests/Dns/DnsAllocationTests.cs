@@ -8,6 +8,8 @@ namespace Swarm.Networking.Tests.Dns;
 /// <summary>Tests that the server allocates no memory. Runs alone, because allocations are counted for the complete process.</summary>
 [CollectionDefinition(nameof(DnsAllocationTests), DisableParallelization = true)]
 [Collection(nameof(DnsAllocationTests))]
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class DnsAllocationTests
 {
     private const int Questions = 5000;

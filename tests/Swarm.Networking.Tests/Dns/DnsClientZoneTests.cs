@@ -6,6 +6,8 @@ using Swarm.Networking.Dns;
 namespace Swarm.Networking.Tests.Dns;
 
 /// <summary>Tests servers whose responses depend on the client, and servers that get other upstream servers.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class DnsClientZoneTests
 {
     [Fact]

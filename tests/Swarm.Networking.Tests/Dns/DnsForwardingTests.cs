@@ -5,6 +5,8 @@ using Swarm.Networking.Dns;
 
 namespace Swarm.Networking.Tests.Dns;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class DnsForwardingTests : IDisposable
 {
     private static readonly DnsZone Zone = new(

@@ -170,6 +170,7 @@ public sealed class DnsMessageTests
     [Fact]
     public void Names_OnlyDifferInCase_AreTheSame() =>
         Gen.Select(Name, Name)
+            .Seeded()
             .Sample(
                 (one, other) =>
                 {
@@ -184,6 +185,7 @@ public sealed class DnsMessageTests
     [Fact]
     public void Messages_ComeBackAsTheyWereWritten() =>
         Gen.Select(Name, Gen.Select(Name, Name, Gen.UInt).Array[0, 40], Gen.Int[12, 1500], Gen.Bool)
+            .Seeded()
             .Sample(
                 (question, answers, room, hasEdns) =>
                 {

@@ -4,6 +4,8 @@ using Swarm.Networking.Firewall;
 namespace Swarm.Networking.Tests.Firewall;
 
 /// <summary>Tests rules in a separate network namespace, and reads them with the command-line tools.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class FirewallTests : IDisposable
 {
     private static readonly NftTable Balance = new(
@@ -37,6 +39,7 @@ public sealed class FirewallTests : IDisposable
     public void Dispose() => _namespace.Dispose();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void Nft_ReplacesItsTableInOneStep_AndNoOther()
     {
         var nft = new NftClient(_namespace);

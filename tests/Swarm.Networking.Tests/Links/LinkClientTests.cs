@@ -8,6 +8,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Tests.Links;
 
 /// <summary>Tests links between two network namespaces, which represent two hosts with a cable between them.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class LinkClientTests : IDisposable
 {
     private const int Exists = 17;

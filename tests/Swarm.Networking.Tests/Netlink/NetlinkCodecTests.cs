@@ -60,6 +60,7 @@ public sealed class NetlinkCodecTests
     public void Attributes_ComeBackAsTheyWerePut() =>
         Gen.Select(Gen.UShort[0, 0x3fff], Gen.Byte.Array[0, 300])
             .Array[0, 20]
+            .Seeded()
             .Sample(desired =>
             {
                 var batch = new NetlinkBatch();
@@ -83,6 +84,7 @@ public sealed class NetlinkCodecTests
     public void AnyBytes_AreReadWithoutAFault() =>
         Gen
             .Byte.Array[0, 400]
+            .Seeded()
             .Sample(bytes =>
             {
                 // Half of the inputs get plausible lengths, so that parsers read more than the first attribute.

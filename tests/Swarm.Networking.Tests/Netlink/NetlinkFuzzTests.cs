@@ -15,6 +15,8 @@ namespace Swarm.Networking.Tests.Netlink;
 /// Tests that damaged kernel messages and random bytes never cause an exception. <c>eng/fuzz.sh netlink</c> runs this test with many more
 /// inputs.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetlinkFuzzTests
 {
     // These values are important as lengths and types of attributes.

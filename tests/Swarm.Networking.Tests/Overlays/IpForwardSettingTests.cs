@@ -8,6 +8,8 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests which packets a host with overlay networks forwards.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class IpForwardSettingTests : IDisposable
 {
     private static readonly HostNetworks Desired = new(

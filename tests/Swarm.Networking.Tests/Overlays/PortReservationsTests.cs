@@ -11,6 +11,8 @@ namespace Swarm.Networking.Tests.Overlays;
 /// <remarks>No other test runs at the same time. While it starts a program, the child process would keep closed sockets open for a moment.</remarks>
 [CollectionDefinition(nameof(PortReservationsTests), DisableParallelization = true)]
 [Collection(nameof(PortReservationsTests))]
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class PortReservationsTests
 {
     [Fact]

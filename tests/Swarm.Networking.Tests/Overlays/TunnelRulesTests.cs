@@ -8,6 +8,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests the rules that protect the tunnels of a host.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class TunnelRulesTests
 {
     private static readonly IPAddress Host = IPAddress.Parse("192.168.50.1");
@@ -126,6 +128,7 @@ public sealed class TunnelRulesTests
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void FlushedRules_AreSetAgain()
     {
         using NetworkNamespace host = NetworkNamespace.Create();

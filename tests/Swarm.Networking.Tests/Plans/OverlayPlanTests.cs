@@ -34,6 +34,8 @@ public sealed class OverlayPlanTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs(TestMachine.Root)]
     public void EncryptedNetwork_HasNoTunnel_WhereNothingCanBeEncrypted()
     {
         using NetworkNamespace host = NetworkNamespace.Create();

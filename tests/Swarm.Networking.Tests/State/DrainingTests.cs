@@ -21,44 +21,51 @@ public sealed class DrainingTests
 
     [Fact]
     public void AnyHistory_RemovesNoDestinationEarly_AndReachesTheDesiredState() =>
-        s_histories.Sample(static history =>
-        {
-            var kernel = new Model();
-            var draining = new Draining(s_time);
-            var quietSince = new Dictionary<object, DateTimeOffset>();
-            KernelEntry[] last = [];
-            DateTimeOffset now = DateTimeOffset.UnixEpoch;
-            foreach (
-                (KernelEntry[] desired, int seconds, bool isRead) in history.Append((history[^1].Desired, (int)s_time.TotalSeconds, true))
-            )
+        s_histories
+            .Seeded()
+            .Sample(static history =>
             {
-                now += TimeSpan.FromSeconds(seconds);
-                List<KernelChange> steps = draining.DelayRemovals(
-                    KernelDifference.Between(isRead ? draining.ExcludeDraining(kernel.Entries) : last, desired),
-                    now
-                );
+                var kernel = new Model();
+                var draining = new Draining(s_time);
+                var quietSince = new Dictionary<object, DateTimeOffset>();
+                KernelEntry[] last = [];
+                DateTimeOffset now = DateTimeOffset.UnixEpoch;
                 foreach (
-                    DestinationEntry gone in steps
-                        .Where(static s => s.After is null)
-                        .Select(static s => s.Before)
-                        .OfType<DestinationEntry>()
+                    (KernelEntry[] desired, int seconds, bool isRead) in history.Append(
+                        (history[^1].Desired, (int)s_time.TotalSeconds, true)
+                    )
                 )
                 {
-                    Assert.True(quietSince.TryGetValue(gone.Key, out DateTimeOffset since) && now - since >= s_time, $"{gone} goes early");
+                    now += TimeSpan.FromSeconds(seconds);
+                    List<KernelChange> steps = draining.DelayRemovals(
+                        KernelDifference.Between(isRead ? draining.ExcludeDraining(kernel.Entries) : last, desired),
+                        now
+                    );
+                    foreach (
+                        DestinationEntry gone in steps
+                            .Where(static s => s.After is null)
+                            .Select(static s => s.Before)
+                            .OfType<DestinationEntry>()
+                    )
+                    {
+                        Assert.True(
+                            quietSince.TryGetValue(gone.Key, out DateTimeOffset since) && now - since >= s_time,
+                            $"{gone} goes early"
+                        );
+                    }
+
+                    kernel.Apply(steps);
+                    last = desired;
+                    HashSet<KernelEntry> going = [.. draining.PendingRemovals];
+                    Assert.All(going, static e => Assert.Equal(0, ((DestinationEntry)e).Destination.Weight));
+                    Assert.Empty(desired.Concat(going).Except(kernel.Entries));
+                    Assert.Empty(kernel.Entries.Except(desired.Concat(going)));
+                    Assert.Equal(desired.Length + going.Count, kernel.Entries.Count);
+                    DestinationEntry[] quiet = [.. kernel.Entries.OfType<DestinationEntry>().Where(static d => d.Destination.Weight == 0)];
+                    quietSince = quiet.ToDictionary(static q => q.Key, q => quietSince.GetValueOrDefault(q.Key, now));
                 }
 
-                kernel.Apply(steps);
-                last = desired;
-                HashSet<KernelEntry> going = [.. draining.PendingRemovals];
-                Assert.All(going, static e => Assert.Equal(0, ((DestinationEntry)e).Destination.Weight));
-                Assert.Empty(desired.Concat(going).Except(kernel.Entries));
-                Assert.Empty(kernel.Entries.Except(desired.Concat(going)));
-                Assert.Equal(desired.Length + going.Count, kernel.Entries.Count);
-                DestinationEntry[] quiet = [.. kernel.Entries.OfType<DestinationEntry>().Where(static d => d.Destination.Weight == 0)];
-                quietSince = quiet.ToDictionary(static q => q.Key, q => quietSince.GetValueOrDefault(q.Key, now));
-            }
-
-            Assert.Null(draining.NextRemoval);
-            Assert.Empty(draining.PendingRemovals);
-        });
+                Assert.Null(draining.NextRemoval);
+                Assert.Empty(draining.PendingRemovals);
+            });
 }

@@ -12,6 +12,7 @@ public sealed class KernelDifferenceTests
     [Fact]
     public void Between_AnyTwoStates_LeadsFromOneToTheOther() =>
         Gen.Select(Model.States, Model.States)
+            .Seeded()
             .Sample(
                 static (present, desired) =>
                 {
@@ -24,11 +25,12 @@ public sealed class KernelDifferenceTests
 
     [Fact]
     public void Between_TheSameInAnotherOrder_IsNothing() =>
-        Model.States.Sample(static state => KernelDifference.Between(state, [.. state.Reverse()]).Count == 0);
+        Model.States.Seeded().Sample(static state => KernelDifference.Between(state, [.. state.Reverse()]).Count == 0);
 
     [Fact]
     public void Between_TouchesOnlyWhatIsDifferent() =>
         Gen.Select(Model.States, Model.States)
+            .Seeded()
             .Sample(
                 static (present, desired) =>
                 {

@@ -13,28 +13,8 @@ public sealed class RaftNodeHistoryTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void RandomHistories_NothingAcknowledgedIsLost_NothingRejectedHappens_ReadsAreLinearisable(bool onDisk)
-    {
-        string? desired = Environment.GetEnvironmentVariable("SWARM_RAFT_SEEDS");
-        int[] seeds =
-            desired is null ? [.. Enumerable.Range(1, TestSeeds.Of(60))]
-            : desired.Contains('-', StringComparison.Ordinal)
-                ? [.. Enumerable.Range(Number(desired.Split('-')[0]), Number(desired.Split('-')[1]) - Number(desired.Split('-')[0]) + 1)]
-            : [Number(desired)];
-        foreach (int seed in seeds)
-        {
-            try
-            {
-                new History(seed, onDisk).Run();
-            }
-            catch (Exception e)
-            {
-                throw new InvalidOperationException($"seed {seed}: {e.Message}", e);
-            }
-        }
-    }
-
-    private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);
+    public void RandomHistories_NothingAcknowledgedIsLost_NothingRejectedHappens_ReadsAreLinearisable(bool onDisk) =>
+        TestSeeds.Of(fast: 15, all: 60).ForEach(seed => new History((int)seed, onDisk).Run());
 
     private sealed class History
     {

@@ -12,6 +12,7 @@ namespace Swarm.Raft.Tests.Node;
 /// </summary>
 [Collection(nameof(SoakTests))]
 [CollectionDefinition(nameof(SoakTests), DisableParallelization = true)]
+[Level(TestLevel.Long)]
 public sealed class SoakTests(ITestOutputHelper output) : IDisposable
 {
     private const int EntryBytes = 1024 * 1024;

@@ -26,6 +26,7 @@ public sealed class MembershipProperties
     public void Changes_DoWhatTheModelDoes_AndKeepWhatMustHold() =>
         s_changes
             .Array[1, 30]
+            .Seeded()
             .Sample(
                 static changes =>
                 {
@@ -46,6 +47,7 @@ public sealed class MembershipProperties
     [Fact]
     public void Changes_SurviveTheWire() =>
         Gen.Select(s_changes, Gen.Byte.Array[0, 20], Gen.ULong)
+            .Seeded()
             .Sample(
                 static (change, context, id) =>
                 {
@@ -69,6 +71,7 @@ public sealed class MembershipProperties
     public void Bytes_OfAnyKind_AreReadOrRejected() =>
         Gen
             .Byte.Array[0, 40]
+            .Seeded()
             .Sample(
                 static bytes =>
                 {

@@ -17,67 +17,75 @@ public sealed class QuorumProperties
 
     [Fact]
     public void CommitIndex_IsWhatEachHalfHasOnAMajority() =>
-        s_cases.Sample(
-            static (incoming, outgoing, reached, _) =>
-            {
-                var configuration = new ConfState(incoming, votersOutgoing: outgoing);
-                ulong expected = 0;
-                for (ulong index = 1; index <= 12; index++)
+        s_cases
+            .Seeded()
+            .Sample(
+                static (incoming, outgoing, reached, _) =>
                 {
-                    expected =
-                        HasMajority(incoming, id => reached[id] >= index)
-                        && (outgoing.Length == 0 || HasMajority(outgoing, id => reached[id] >= index))
-                            ? index
-                            : expected;
-                }
+                    var configuration = new ConfState(incoming, votersOutgoing: outgoing);
+                    ulong expected = 0;
+                    for (ulong index = 1; index <= 12; index++)
+                    {
+                        expected =
+                            HasMajority(incoming, id => reached[id] >= index)
+                            && (outgoing.Length == 0 || HasMajority(outgoing, id => reached[id] >= index))
+                                ? index
+                                : expected;
+                    }
 
-                return Majority.Reached(configuration, id => reached[id]) == expected;
-            },
-            iter: 20_000
-        );
+                    return Majority.Reached(configuration, id => reached[id]) == expected;
+                },
+                iter: 20_000
+            );
 
     [Fact]
     public void Vote_IsDecidedOnceNoOpenAnswerCouldChangeIt() =>
-        s_cases.Sample(
-            static (incoming, outgoing, _, votes) =>
-            {
-                var configuration = new ConfState(incoming, votersOutgoing: outgoing);
-                VoteResult ifAllNo = Count(configuration, id => votes[id] == 1);
-                VoteResult ifAllYes = Count(configuration, id => votes[id] != 2);
-                VoteResult expected =
-                    ifAllNo == VoteResult.Won ? VoteResult.Won
-                    : ifAllYes == VoteResult.Lost ? VoteResult.Lost
-                    : VoteResult.Pending;
-                return Majority.Vote(configuration, id => votes[id] == 0 ? null : votes[id] == 1) == expected;
-            },
-            iter: 20_000
-        );
+        s_cases
+            .Seeded()
+            .Sample(
+                static (incoming, outgoing, _, votes) =>
+                {
+                    var configuration = new ConfState(incoming, votersOutgoing: outgoing);
+                    VoteResult ifAllNo = Count(configuration, id => votes[id] == 1);
+                    VoteResult ifAllYes = Count(configuration, id => votes[id] != 2);
+                    VoteResult expected =
+                        ifAllNo == VoteResult.Won ? VoteResult.Won
+                        : ifAllYes == VoteResult.Lost ? VoteResult.Lost
+                        : VoteResult.Pending;
+                    return Majority.Vote(configuration, id => votes[id] == 0 ? null : votes[id] == 1) == expected;
+                },
+                iter: 20_000
+            );
 
     [Fact]
     public void CommitIndex_GrowsWithEveryAcknowledgement() =>
-        s_cases.Sample(
-            static (incoming, outgoing, reached, votes) =>
-            {
-                var configuration = new ConfState(incoming, votersOutgoing: outgoing);
-                ulong before = Majority.Reached(configuration, id => reached[id]);
-                ulong after = Majority.Reached(configuration, id => reached[id] + (ulong)votes[id]);
-                return after >= before;
-            },
-            iter: 10_000
-        );
+        s_cases
+            .Seeded()
+            .Sample(
+                static (incoming, outgoing, reached, votes) =>
+                {
+                    var configuration = new ConfState(incoming, votersOutgoing: outgoing);
+                    ulong before = Majority.Reached(configuration, id => reached[id]);
+                    ulong after = Majority.Reached(configuration, id => reached[id] + (ulong)votes[id]);
+                    return after >= before;
+                },
+                iter: 10_000
+            );
 
     [Fact]
     public void TwoCommittingQuorums_OfOneConfiguration_Meet() =>
-        s_cases.Sample(
-            static (incoming, outgoing, reached, votes) =>
-            {
-                var configuration = new ConfState(incoming, votersOutgoing: outgoing);
-                bool first = Majority.Vote(configuration, id => votes[id] == 1) == VoteResult.Won;
-                bool second = Majority.Vote(configuration, id => votes[id] != 1) == VoteResult.Won;
-                return !(first && second) && reached.Length == 10;
-            },
-            iter: 10_000
-        );
+        s_cases
+            .Seeded()
+            .Sample(
+                static (incoming, outgoing, reached, votes) =>
+                {
+                    var configuration = new ConfState(incoming, votersOutgoing: outgoing);
+                    bool first = Majority.Vote(configuration, id => votes[id] == 1) == VoteResult.Won;
+                    bool second = Majority.Vote(configuration, id => votes[id] != 1) == VoteResult.Won;
+                    return !(first && second) && reached.Length == 10;
+                },
+                iter: 10_000
+            );
 
     private static VoteResult Count(ConfState configuration, Func<ulong, bool> yes) =>
         HasMajority([.. configuration.Voters], yes)

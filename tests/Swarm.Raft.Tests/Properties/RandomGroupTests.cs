@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 
 namespace Swarm.Raft.Tests.Properties;
 
 /// <summary>
-/// Tests random histories of <see cref="RawNode"/>s. SWARM_CORE_SEEDS=FROM-TO runs other seeds. An error contains its seed.
+/// Tests random histories of <see cref="RawNode"/>s. An error contains its seed.
 /// </summary>
 public sealed class RandomGroupTests
 {
@@ -13,12 +12,10 @@ public sealed class RandomGroupTests
     [Fact]
     public void RandomHistories_BreakNoLaw()
     {
-        string[] range = (Environment.GetEnvironmentVariable("SWARM_CORE_SEEDS") ?? $"1-{TestSeeds.Of(200)}").Split('-');
-        ulong from = ulong.Parse(range[0], CultureInfo.InvariantCulture),
-            to = ulong.Parse(range[^1], CultureInfo.InvariantCulture);
+        ulong[] seeds = TestSeeds.Of(fast: 50, all: 200);
         var failures = new List<string>();
         var counts = new List<(int Terms, ulong Applied, int Reads, int Changes, int Snapshots, int Crashes)>();
-        for (ulong seed = from; seed <= to; seed++)
+        foreach (ulong seed in seeds)
         {
             var group = new RandomGroup(seed);
             try
@@ -28,11 +25,11 @@ public sealed class RandomGroupTests
             }
             catch (Exception e) when (e is Xunit.Sdk.XunitException or RaftStateException or ArgumentException or InvalidOperationException)
             {
-                failures.Add($"SWARM_CORE_SEEDS={seed}: {e.GetType().Name} {e.Message.ReplaceLineEndings(" ")}");
+                failures.Add($"SWARM_SEEDS={seed}: {e.GetType().Name} {e.Message.ReplaceLineEndings(" ")}");
             }
         }
 
-        Assert.True(failures.Count == 0, string.Join('\n', failures.Take(20).Prepend($"{failures.Count} of {to - from + 1}")));
+        Assert.True(failures.Count == 0, string.Join('\n', failures.Take(20).Prepend($"{failures.Count} of {seeds.Length}")));
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"{counts.Count} histories; on average {counts.Average(static c => c.Terms):F1} leaders, "
                 + $"{counts.Average(static c => (double)c.Applied):F0} entries, "
@@ -41,7 +38,7 @@ public sealed class RandomGroupTests
         );
 
         // A history without events proves nothing.
-        if (to - from >= 50)
+        if (seeds.Length >= 50)
         {
             Assert.True(counts.Average(static c => c.Terms) >= 5 && counts.Average(static c => (double)c.Applied) >= 30);
             Assert.True(

@@ -9,6 +9,7 @@ public sealed class TrackingProperties
     [Fact]
     public void Window_IsAQueueWithTwoBounds() =>
         Gen.Select(Gen.Int[1, 40], Gen.Long[1, 500], Gen.Select(Gen.Bool, Gen.Int[1, 100]).Array[1, 300])
+            .Seeded()
             .Sample(
                 static (maxCount, maxBytes, steps) =>
                 {
@@ -45,6 +46,7 @@ public sealed class TrackingProperties
                 Gen.Int[0, 6].Array[0, 12],
                 Gen.Select(Gen.Int[0, 14], Gen.Int[0, 6], Gen.Int[0, 3].Array[0, 6], Gen.Int[0, 14]).Array[1, 12]
             )
+            .Seeded()
             .Sample(
                 static (begin, appends) =>
                 {

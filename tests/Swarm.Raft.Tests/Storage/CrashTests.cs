@@ -10,11 +10,7 @@ namespace Swarm.Raft.Tests.Storage;
 /// </summary>
 public sealed class CrashTests
 {
-    // Set SWARM_RAFT_HISTORIES=100000 to run more histories.
-    private static readonly int Histories = int.Parse(
-        Environment.GetEnvironmentVariable("SWARM_RAFT_HISTORIES") ?? $"{TestSeeds.Of(2500)}",
-        null
-    );
+    private static readonly int Histories = TestSeeds.Size(fast: 400, all: 2500);
 
     [Fact]
     public void Histories_WithCrashesAndFaults_LoseNothingThatWasDurable()
@@ -24,20 +20,21 @@ public sealed class CrashTests
             cuts = 0,
             faults = 0,
             rolled = 0;
-        Gen.ULong.Sample(
-            seed =>
-            {
-                var history = new DiskHistory(seed);
-                history.Run(60);
-                Interlocked.Add(ref crashes, history.Crashes);
-                Interlocked.Add(ref starts, history.Starts);
-                Interlocked.Add(ref cuts, history.Cuts);
-                Interlocked.Add(ref faults, history.Faults);
-                Interlocked.Add(ref rolled, history.Rolled);
-            },
-            iter: Histories,
-            threads: 2
-        );
+        Gen.ULong.Seeded()
+            .Sample(
+                seed =>
+                {
+                    var history = new DiskHistory(seed);
+                    history.Run(60);
+                    Interlocked.Add(ref crashes, history.Crashes);
+                    Interlocked.Add(ref starts, history.Starts);
+                    Interlocked.Add(ref cuts, history.Cuts);
+                    Interlocked.Add(ref faults, history.Faults);
+                    Interlocked.Add(ref rolled, history.Rolled);
+                },
+                iter: Histories,
+                threads: 2
+            );
 
         // Without enough events, the histories prove nothing.
         Assert.True(

@@ -74,6 +74,7 @@ public sealed class RealFileTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void KilledWriter_LosesNothingThatItReported()
     {
         ulong reported = 0;
@@ -116,6 +117,7 @@ public sealed class RealFileTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void Copy_DuringWrites_IsACompleteLog()
     {
         RaftDiskOptions options = Options(1024 * 1024);
@@ -172,6 +174,7 @@ public sealed class RealFileTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void LargeEntries_WithSnapshots_LeaveMemoryAndDiskFlat()
     {
         RaftDiskOptions options = Options(8 * 1024 * 1024);
@@ -201,6 +204,7 @@ public sealed class RealFileTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task SnapshotsAndMaintenance_OnOtherThreads_DisturbNothing()
     {
         RaftDiskOptions options = Options(256 * 1024);

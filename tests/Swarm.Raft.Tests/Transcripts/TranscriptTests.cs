@@ -43,19 +43,5 @@ public sealed class TranscriptTests
         Assert.Contains(complaint, Assert.Single(broken), StringComparison.Ordinal);
     }
 
-    private static string Folder()
-    {
-        string? at = AppContext.BaseDirectory;
-        while (at is not null && !File.Exists(Path.Combine(at, "Swarm.sln")))
-        {
-            at = Path.GetDirectoryName(at);
-        }
-
-        return Path.Combine(
-            at ?? throw new InvalidOperationException("there is no Swarm.sln above the tests."),
-            "tests",
-            "Swarm.Raft.Tests",
-            "Transcripts"
-        );
-    }
+    private static string Folder() => Path.Combine(TestMachine.Repository, "tests", "Swarm.Raft.Tests", "Transcripts");
 }

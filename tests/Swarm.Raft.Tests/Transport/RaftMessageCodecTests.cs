@@ -46,49 +46,72 @@ public sealed class RaftMessageCodecTests
 
     [Fact]
     public void Message_WithAnyFields_IsTheSameAfterDecoding() =>
-        Message.Sample(
-            static message =>
-            {
-                byte[] encoded = Encode(message);
+        Message
+            .Seeded()
+            .Sample(
+                static message =>
+                {
+                    byte[] encoded = Encode(message);
 
-                RaftMessage decoded = RaftMessageCodec.Decode(encoded);
+                    RaftMessage decoded = RaftMessageCodec.Decode(encoded);
 
-                Assert.Equal(RaftMessageCodec.GetSize(message), encoded.Length);
-                Assert.Equal(RaftMessageCodec.Version, encoded[0]);
-                Assert.Equal(message.ToString(), decoded.ToString());
-                Assert.Equal(
-                    (message.Type, message.To, message.From, message.Term, message.Reject, message.LogTerm, message.Index, message.Commit),
-                    (decoded.Type, decoded.To, decoded.From, decoded.Term, decoded.Reject, decoded.LogTerm, decoded.Index, decoded.Commit)
-                );
-                Assert.Equal(
-                    (message.RejectHint, message.Snapshot?.Index, message.Snapshot?.Term, message.Snapshot?.Configuration),
-                    (decoded.RejectHint, decoded.Snapshot?.Index, decoded.Snapshot?.Term, decoded.Snapshot?.Configuration)
-                );
-                Assert.Equal(message.Context.ToArray(), decoded.Context.ToArray());
-                Assert.Equal(message.Entries.ToArray().Select(Describe), decoded.Entries.ToArray().Select(Describe));
-            },
-            iter: 3_000
-        );
+                    Assert.Equal(RaftMessageCodec.GetSize(message), encoded.Length);
+                    Assert.Equal(RaftMessageCodec.Version, encoded[0]);
+                    Assert.Equal(message.ToString(), decoded.ToString());
+                    Assert.Equal(
+                        (
+                            message.Type,
+                            message.To,
+                            message.From,
+                            message.Term,
+                            message.Reject,
+                            message.LogTerm,
+                            message.Index,
+                            message.Commit
+                        ),
+                        (
+                            decoded.Type,
+                            decoded.To,
+                            decoded.From,
+                            decoded.Term,
+                            decoded.Reject,
+                            decoded.LogTerm,
+                            decoded.Index,
+                            decoded.Commit
+                        )
+                    );
+                    Assert.Equal(
+                        (message.RejectHint, message.Snapshot?.Index, message.Snapshot?.Term, message.Snapshot?.Configuration),
+                        (decoded.RejectHint, decoded.Snapshot?.Index, decoded.Snapshot?.Term, decoded.Snapshot?.Configuration)
+                    );
+                    Assert.Equal(message.Context.ToArray(), decoded.Context.ToArray());
+                    Assert.Equal(message.Entries.ToArray().Select(Describe), decoded.Entries.ToArray().Select(Describe));
+                },
+                iter: 3_000
+            );
 
     [Fact]
     public void Data_Truncated_IsAFormatException() =>
-        Message.Sample(
-            static message =>
-            {
-                byte[] encoded = Encode(message);
-                for (int length = 0; length < encoded.Length; length++)
+        Message
+            .Seeded()
+            .Sample(
+                static message =>
                 {
-                    Assert.Throws<FormatException>(() => RaftMessageCodec.Decode(encoded.AsMemory(0, length)));
-                }
+                    byte[] encoded = Encode(message);
+                    for (int length = 0; length < encoded.Length; length++)
+                    {
+                        Assert.Throws<FormatException>(() => RaftMessageCodec.Decode(encoded.AsMemory(0, length)));
+                    }
 
-                Assert.Throws<FormatException>(() => RaftMessageCodec.Decode((byte[])[.. encoded, 0]));
-            },
-            iter: 20
-        );
+                    Assert.Throws<FormatException>(() => RaftMessageCodec.Decode((byte[])[.. encoded, 0]));
+                },
+                iter: 20
+            );
 
     [Fact]
     public void Data_Changed_IsAMessageOrAFormatException() =>
         Gen.Select(Message, Gen.Select(Gen.Int[0, 10_000], Gen.Byte).Array[1, 4])
+            .Seeded()
             .Sample(
                 static (message, changes) =>
                 {
@@ -107,6 +130,7 @@ public sealed class RaftMessageCodecTests
     public void Data_OfRandomBytes_IsAMessageOrAFormatException() =>
         Gen
             .Byte.Array[0, 300]
+            .Seeded()
             .Sample(static bytes => DecodeHostile([RaftMessageCodec.Version, (byte)MessageType.MsgApp, 0, .. bytes]), iter: 5_000);
 
     [Fact]

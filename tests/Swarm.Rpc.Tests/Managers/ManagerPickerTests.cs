@@ -29,6 +29,7 @@ public class ManagerPickerTests
     public void Observe_AnyHistory_StaysWithinTheCap() =>
         Gen
             .Int.List[1, 50]
+            .Seeded()
             .Sample(weights =>
             {
                 var picker = new ManagerPicker(new SeededRandom(1));

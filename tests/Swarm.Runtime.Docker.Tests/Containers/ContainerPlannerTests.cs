@@ -231,6 +231,7 @@ public class ContainerPlannerTests
         Gen.Char["{}.|()\"`\\- aTaskID"]
             .Array[0, 40]
             .Select(static chars => new string(chars))
+            .Seeded()
             .Sample(static text =>
             {
                 try
@@ -576,6 +577,7 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_SameTask_GivesTheSamePlanAndLeavesTheTaskAlone() =>
         Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 5].Array[0, 4], Gen.Int[24, 52])
+            .Seeded()
             .Sample(
                 static (names, minor) =>
                 {

@@ -59,6 +59,8 @@ public sealed class EngineTlsTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs("bash", "curl")]
     public async Task EngineCurlOfTheTour_EngineThatWantsACertificate_IsAnsweredAsTheExecutorIs()
     {
         string? caller = null;
@@ -219,7 +221,7 @@ public sealed class EngineTlsTests : IDisposable
 
     private async Task<(int Exit, string Output)> CurlAsync(FakeEngine fake)
     {
-        string script = Path.Combine(ExecutorsDocumentTests.Root, "eng", "docker.sh");
+        string script = Path.Combine(TestMachine.Repository, "eng", "docker.sh");
         var start = new ProcessStartInfo("bash", ["-c", $". '{script}'; engine_curl '{fake.Endpoint.OriginalString}' /info"])
         {
             RedirectStandardOutput = true,

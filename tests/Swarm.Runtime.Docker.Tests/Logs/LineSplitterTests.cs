@@ -28,7 +28,7 @@ public class LineSplitterTests
     {
         string text = $"{T1}one\n{T2}{new string('x', 300)}\n{T2}2026 is no time\n{T1}last";
         List<string> whole = Split(text, 100).ConvertAll(Text);
-        Gen.Int[1, 40].List[1, 80].Sample(parts => Assert.Equal(whole, Split(text, 100, parts).ConvertAll(Text)));
+        Gen.Int[1, 40].List[1, 80].Seeded().Sample(parts => Assert.Equal(whole, Split(text, 100, parts).ConvertAll(Text)));
     }
 
     [Theory]

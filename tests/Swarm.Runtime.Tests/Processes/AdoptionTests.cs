@@ -10,6 +10,7 @@ namespace Swarm.Runtime.Process.Tests;
 /// <summary>
 /// Tests in which an agent ends and a new one starts. No task may run twice, no data may be lost, and other processes must not be affected.
 /// </summary>
+[Level(TestLevel.Long)]
 public sealed class AdoptionTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();
@@ -209,6 +210,7 @@ public sealed class AdoptionTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Adopt_AgentKilledBySignalNine_TheTaskLivesOnAndIsFoundAgain()
     {
         await _fixture.DetachAsync();

@@ -8,6 +8,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class BadInputTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();

@@ -8,6 +8,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class ExecTests : IAsyncDisposable
 {
     private const string Forever = "while :; do sleep 1000; done";
@@ -19,6 +20,7 @@ public sealed class ExecTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task StartExec_Pipes_SeparatesTheOutputsAndReturnsTheExitCode()
     {
         ITaskController task = await _fixture.StartAsync(Forever);

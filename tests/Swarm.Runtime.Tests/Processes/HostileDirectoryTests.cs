@@ -7,9 +7,10 @@ using Swarm.Unix;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>A task replaces its directories with symbolic links while the agent works in them.</summary>
+[Level(TestLevel.Long)]
 public sealed class HostileDirectoryTests : IDisposable
 {
-    private static readonly int Tries = TestSeeds.Of(10_000, few: 500);
+    private const int Tries = 10_000;
 
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-hostile-test-").FullName;
     private volatile bool _stop;

@@ -8,6 +8,8 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>Tests with hostile tasks, many tasks, and failures of the machine.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root)]
 public sealed class HostileTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();

@@ -9,6 +9,8 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>A task of one service attacks a task of another service on the same node. Neither service sets a user.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root)]
 public sealed class NeighborTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();

@@ -6,6 +6,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>Tests tasks that are RUNNING only when they listen.</summary>
+[Level(TestLevel.Long)]
 public sealed class PortWaitTests : IAsyncDisposable
 {
     private const string ListenLater =

@@ -6,6 +6,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class ProcessLifeTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();
@@ -13,6 +14,7 @@ public sealed class ProcessLifeTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Wait_ExitCodeZero_Returns()
     {
         ITaskController controller = await _fixture.StartAsync("exit 0");
@@ -43,6 +45,7 @@ public sealed class ProcessLifeTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Start_Environment_HoldsTheTaskAndNothingOfTheAgent()
     {
         Environment.SetEnvironmentVariable("SWARM_TEST_SECRET_OF_THE_AGENT", "x");
@@ -155,6 +158,7 @@ public sealed class ProcessLifeTests : IAsyncDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Smoke)]
     [InlineData("sleep 1000 & echo child $!; wait")]
     [InlineData("(setsid sleep 1000 & echo child $!) & wait; sleep 1000")]
     [InlineData("(setsid sh -c 'sleep 1000 & echo child $!; wait' &) ; sleep 1000")]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class ProcessScannerTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using System.Globalization;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class ProcessTreeTests
 {
     /// <summary>

@@ -7,6 +7,8 @@ using Swarm.Unix;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root)]
 public sealed class ServiceUsersTests : IDisposable
 {
     private readonly string _tasks = Directory.CreateTempSubdirectory("swarm-users-test-").FullName;

@@ -83,6 +83,7 @@ public sealed class SmallPartsTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Describe_ThisMachine_HasPluginPlatformAndResources()
     {
         await using var fixture = new ExecutorFixture();

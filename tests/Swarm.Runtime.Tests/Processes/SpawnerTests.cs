@@ -5,6 +5,7 @@ using Swarm.Unix;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class SpawnerTests
 {
     // If the agent was started without a standard input, its own descriptors can have these numbers.

@@ -7,6 +7,8 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>Tests tasks that run in their own network namespace. They need root.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root)]
 public sealed class TaskNetworkTests : IAsyncLifetime
 {
     private readonly ExecutorFixture _fixture = new();

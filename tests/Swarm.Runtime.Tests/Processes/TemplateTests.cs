@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
 public sealed class TemplateTests
 {
     [Fact]

@@ -8,6 +8,8 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root)]
 public sealed class UserAndSecretTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();
@@ -15,6 +17,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Start_AsAnotherUser_HasNoRootPrivileges()
     {
         ProcessSpec spec = Shell(
@@ -152,6 +155,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Prepare_SecretsAndConfigs_AreReadOnlyFilesOfTheTasksUser()
     {
         ProcessSpec spec = Shell(

@@ -6,6 +6,7 @@ using Swarm.Core;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>Tests how processes find their cluster volumes.</summary>
+[Level(TestLevel.Long)]
 public sealed class VolumeVariablesTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();

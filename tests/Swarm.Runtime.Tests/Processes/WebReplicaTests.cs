@@ -8,6 +8,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>Runs the program of the walkthrough with the executor. The program selects its own port.</summary>
+[Level(TestLevel.Long)]
 public sealed class WebReplicaTests : IAsyncDisposable
 {
     private readonly ExecutorFixture _fixture = new();

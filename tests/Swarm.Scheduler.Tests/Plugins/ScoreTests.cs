@@ -11,6 +11,7 @@ public sealed class ScoreTests
     [Fact]
     public void Place_PluginWithEqualScores_DecidesAsTheModelDoes() =>
         Gen.Select(Gen.ULong, Gen.Int[0, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Seeded()
             .Sample(
                 (seed, nodeCount, oldCount, taskCount) =>
                 {
@@ -43,6 +44,7 @@ public sealed class ScoreTests
     [InlineData("binpack")]
     public void Place_AnyScores_SelectsTheBestOfAllSuitableNodes(string strategy) =>
         Gen.Select(Gen.ULong, Gen.Int[1, 9], Gen.Int[0, 40], Gen.Int[1, 12])
+            .Seeded()
             .Sample(
                 (seed, nodeCount, oldCount, taskCount) =>
                 {

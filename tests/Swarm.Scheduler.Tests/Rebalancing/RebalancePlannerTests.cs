@@ -125,6 +125,7 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_Repeated_EndsWithoutAMove() =>
         Gen.Select(Gen.ULong, Gen.Int[1, 6], Gen.Int[0, 30])
+            .Seeded()
             .Sample(
                 (seed, nodeCount, taskCount) =>
                 {

@@ -17,6 +17,7 @@ public sealed class ClusterTablesPropertyTests
     public void Put_AnyHistory_ReportsEachChangeAndDependsOnlyOnTheObjects() =>
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 3], Gen.Int[0, 15])
             .Array[1, 40]
+            .Seeded()
             .Sample(static steps =>
             {
                 var tables = new ClusterTables(new HashSet<IPAddress>(), []);

@@ -15,6 +15,7 @@ public sealed class TreeComparisonTests
     [Fact]
     public void Compare_AnyTwoVersions_FindsExactlyTheDifferences() =>
         Gen.Select(Histories, Histories)
+            .Seeded()
             .Sample(
                 (first, second) =>
                 {

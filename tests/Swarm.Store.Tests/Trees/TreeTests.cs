@@ -12,51 +12,54 @@ public sealed class TreeTests
 
     [Fact]
     public void Tree_AnyHistory_EqualsASortedDictionaryAndKeepsOldSnapshots() =>
-        Histories.Sample(
-            history =>
-            {
-                var model = new SortedDictionary<string, int>(StringComparer.Ordinal);
-                var tree = default(Tree<IdKey, int>);
-                object owner = new();
-                var snapshots = new List<(Tree<IdKey, int> Tree, KeyValuePair<string, int>[] Model)>();
-                int step = 0;
-                foreach ((int kind, int number) in history.Operations)
+        Histories
+            .Seeded()
+            .Sample(
+                history =>
                 {
-                    string key = Key(number);
-                    step++;
-                    if (kind == 0)
+                    var model = new SortedDictionary<string, int>(StringComparer.Ordinal);
+                    var tree = default(Tree<IdKey, int>);
+                    object owner = new();
+                    var snapshots = new List<(Tree<IdKey, int> Tree, KeyValuePair<string, int>[] Model)>();
+                    int step = 0;
+                    foreach ((int kind, int number) in history.Operations)
                     {
-                        // A new owner freezes the tree: later writes must not modify the existing nodes.
-                        owner = new();
-                        if (snapshots.Count < 20)
+                        string key = Key(number);
+                        step++;
+                        if (kind == 0)
                         {
-                            snapshots.Add((tree, [.. model]));
+                            // A new owner freezes the tree: later writes must not modify the existing nodes.
+                            owner = new();
+                            if (snapshots.Count < 20)
+                            {
+                                snapshots.Add((tree, [.. model]));
+                            }
+                        }
+                        else if (kind <= 5)
+                        {
+                            tree = tree.Set(new(key), step, owner);
+                            model[key] = step;
+                        }
+                        else
+                        {
+                            tree = tree.Remove(new(key), owner);
+                            model.Remove(key);
                         }
                     }
-                    else if (kind <= 5)
-                    {
-                        tree = tree.Set(new(key), step, owner);
-                        model[key] = step;
-                    }
-                    else
-                    {
-                        tree = tree.Remove(new(key), owner);
-                        model.Remove(key);
-                    }
-                }
 
-                AssertEqual(model, tree);
-                foreach ((Tree<IdKey, int> old, KeyValuePair<string, int>[] expected) in snapshots)
-                {
-                    AssertEqual(expected, old);
-                }
-            },
-            iter: 150
-        );
+                    AssertEqual(model, tree);
+                    foreach ((Tree<IdKey, int> old, KeyValuePair<string, int>[] expected) in snapshots)
+                    {
+                        AssertEqual(expected, old);
+                    }
+                },
+                iter: 150
+            );
 
     [Fact]
     public void From_AnyKey_StartsAtTheFirstKeyNotBelow() =>
         Gen.Select(Gen.Int[0, 500].Array[0, 600], Gen.Int[0, 500])
+            .Seeded()
             .Sample(
                 (numbers, context) =>
                 {
@@ -81,6 +84,7 @@ public sealed class TreeTests
     [Fact]
     public void Remove_EverythingInAnyOrder_LeavesAnEmptyTree() =>
         Gen.Shuffle(Enumerable.Range(0, 2000).ToArray())
+            .Seeded()
             .Sample(
                 order =>
                 {

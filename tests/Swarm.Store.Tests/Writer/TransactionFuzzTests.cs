@@ -28,6 +28,7 @@ public sealed class TransactionFuzzTests
         Write
             .Array[1, 12]
             .Array[1, 20]
+            .Seeded()
             .Sample(
                 transactions =>
                 {

@@ -11,6 +11,7 @@ public sealed class ExecutorTests
     public static TheoryData<string> FolderCases => ConformanceRun.Names(new FolderTarget());
 
     [Theory]
+    [Level(TestLevel.Long)]
     [MemberData(nameof(ProcessCases))]
     public async Task Process_KeepsTheContract(string name)
     {

@@ -11,23 +11,21 @@ namespace Swarm.Testing.Tests.Histories;
 /// </summary>
 public sealed class RandomHistoryTests
 {
-    private const int DefaultSeeds = 25;
+    private const int AllSeeds = 25;
     private const int DefaultSteps = 60;
 
-    // The script sets these variables.
-    private static readonly string? First = Environment.GetEnvironmentVariable("SWARM_HISTORY_FIRST");
-    private static readonly string? Count = Environment.GetEnvironmentVariable("SWARM_HISTORY_COUNT");
+    // The script sets this variable.
     private static readonly string? Steps = Environment.GetEnvironmentVariable("SWARM_HISTORY_STEPS");
 
     [Fact]
     public void AllOperations_InRandomOrder_KeepAllRules()
     {
-        ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = int.Parse(Count ?? $"{TestSeeds.Of(DefaultSeeds)}", CultureInfo.InvariantCulture);
+        ulong[] seeds = TestSeeds.Of(fast: 3, all: AllSeeds);
+        int count = seeds.Length;
         int steps = int.Parse(Steps ?? $"{DefaultSteps}", CultureInfo.InvariantCulture);
         var failures = new List<string>();
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);
-        for (ulong seed = first; seed < first + (ulong)count; seed++)
+        foreach (ulong seed in seeds)
         {
             try
             {
@@ -45,13 +43,13 @@ public sealed class RandomHistoryTests
 
         foreach ((string name, int times) in counts)
         {
-            Console.WriteLine($"{times, 8} {name}");
+            TestContext.Current.TestOutputHelper?.WriteLine($"{times, 8} {name}");
         }
 
         Assert.True(failures.Count == 0, $"{failures.Count} of {count} seeds failed\n{string.Join("\n\n", failures.Take(5))}");
 
         // A kind of step that never had an effect was not tested.
-        if (count >= DefaultSeeds)
+        if (count >= AllSeeds)
         {
             Assert.All(RandomHistory.Operations, operation => Assert.Contains(operation.Name, counts.Keys));
             Assert.Contains("checks of leftovers", counts.Keys);

@@ -1,62 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests simulated clusters with faults. SWARM_SEED=N runs only one seed.</summary>
+/// <summary>Tests simulated clusters with faults.</summary>
 public sealed class ScenarioTests
 {
     private const int SeedCount = 50;
 
-    private static readonly ConcurrentDictionary<ulong, Lazy<ClusterScenarioResult>> Results = new();
-
-    public static TheoryData<ulong> Seeds =>
-        Environment.GetEnvironmentVariable("SWARM_SEED") is { Length: > 0 } seed
-            ? [ulong.Parse(seed, CultureInfo.InvariantCulture)]
-            : [.. Enumerable.Range(1, TestSeeds.Of(SeedCount)).Select(i => (ulong)i)];
-
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void ThreeNodes_300Tasks_WithFaults_ConvergeAndBecomeIdle(ulong seed)
-    {
-        ClusterScenarioResult result = Result(seed);
-
-        Assert.True(result.TasksStarted >= 300);
-        Assert.True(result.SecretsRead >= 300, "Fewer than 300 tasks read their secrets, so the scenario tests too little.");
-        Assert.True(result.MessagesLost > 0, "The network lost no messages, so the scenario tests too little.");
-    }
-
     [Fact]
-    public void AllSeeds_GoThroughFaultsThatMatter()
+    public void ThreeNodes_300Tasks_WithFaults_ConvergeAndBecomeIdle()
     {
-        var statistics = new ClusterScenarioStatistics(Seeds.Select(row => Result(row.Data)));
-
-        Console.WriteLine(statistics);
-        Assert.True(statistics.Median("messages sent") >= 1000, statistics.ToString());
-        Assert.True(statistics.Median("messages lost") >= 20, statistics.ToString());
-        foreach (
-            string fault in (string[])
-                ["agent crashes", "agent restarts", "log: terms ended", "task failed", "link cut one way", "service scaled"]
-        )
-        {
-            Assert.True(statistics.Median(fault) >= 1, $"{fault}: fewer than half of the seeds have it\n{statistics}");
-        }
-
-        if (statistics.Runs == SeedCount)
-        {
-            foreach (
-                string fault in (string[])
-                    ["log: entries lost", "log: entries late", "agent crashes while joining", "network slow", "calls repeated"]
-            )
+        var results = new List<ClusterScenarioResult>();
+        TestSeeds
+            .Of(fast: 5, all: SeedCount)
+            .ForEach(seed =>
             {
-                Assert.True(statistics.Names.Contains(fault), $"{fault}: no seed has it\n{statistics}");
-            }
+                ClusterScenarioResult result = new ClusterScenario(new ClusterScenarioOptions { Seed = seed }).Run();
+
+                Assert.True(result.TasksStarted >= 300);
+                Assert.True(result.SecretsRead >= 300, "Fewer than 300 tasks read their secrets, so the scenario tests too little.");
+                Assert.True(result.MessagesLost > 0, "The network lost no messages, so the scenario tests too little.");
+                results.Add(result);
+            });
+
+        if (!TestSeeds.AreChosen)
+        {
+            AssertFaultsThatMatter(new ClusterScenarioStatistics(results));
         }
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void SameSeed_InTwoProcesses_SameTrace()
     {
         string here = new ClusterScenario(new ClusterScenarioOptions { Seed = 7 })
@@ -73,17 +49,33 @@ public sealed class ScenarioTests
             new ClusterScenario(new ClusterScenarioOptions { Seed = 2, Tasks = 30 }).Run().TraceHash
         );
 
-    // The tests share the results, because each run takes long.
-    private static ClusterScenarioResult Result(ulong seed) =>
-        Results
-            .GetOrAdd(seed, static s => new Lazy<ClusterScenarioResult>(() =>
-                new ClusterScenario(new ClusterScenarioOptions { Seed = s }).Run()
-            ))
-            .Value;
+    private static void AssertFaultsThatMatter(ClusterScenarioStatistics statistics)
+    {
+        Assert.True(statistics.Median("messages sent") >= 1000, statistics.ToString());
+        Assert.True(statistics.Median("messages lost") >= 20, statistics.ToString());
+        foreach (
+            string fault in (string[])
+                ["agent crashes", "agent restarts", "log: terms ended", "task failed", "link cut one way", "service scaled"]
+        )
+        {
+            Assert.True(statistics.Median(fault) >= 1, $"{fault}: fewer than half of the seeds have it\n{statistics}");
+        }
+
+        if (statistics.Runs >= SeedCount)
+        {
+            foreach (
+                string fault in (string[])
+                    ["log: entries lost", "log: entries late", "agent crashes while joining", "network slow", "calls repeated"]
+            )
+            {
+                Assert.True(statistics.Names.Contains(fault), $"{fault}: no seed has it\n{statistics}");
+            }
+        }
+    }
 
     private static string RunProcess(ulong seed)
     {
-        string tool = Path.Combine(AppContext.BaseDirectory, "..", "..", "Simulate", "release", "Simulate");
+        string tool = TestMachine.BuiltProgram("Simulate");
         using Process process = Process.Start(
             new ProcessStartInfo(tool, [seed.ToString(CultureInfo.InvariantCulture), "1"]) { RedirectStandardOutput = true }
         )!;

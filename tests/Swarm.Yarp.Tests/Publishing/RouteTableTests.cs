@@ -49,6 +49,7 @@ public sealed class RouteTableTests
     public void Find_AnyRoutes_GivesTheSameAsASearchOfAll() =>
         Gen.Select(Gen.Int[0, Hosts.Length - 1], Gen.Int[0, Paths.Length - 1])
             .Array[0, 12]
+            .Seeded()
             .Sample(static routes =>
             {
                 (string Name, string Host, string Path)[] all =

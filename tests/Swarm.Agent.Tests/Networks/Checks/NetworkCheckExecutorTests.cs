@@ -11,6 +11,8 @@ using Swarm.Runtime;
 
 namespace Swarm.Networking.Agent.Tests.Checks;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetworkCheckExecutorTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

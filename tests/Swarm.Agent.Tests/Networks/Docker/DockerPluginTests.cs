@@ -77,6 +77,8 @@ public sealed class DockerPluginTests : IAsyncLifetime
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs(TestMachine.Root, "ip", "iptables", "nft")]
     public async Task Join_EngineHasCreatedTheNamespace_TheNodeAnswersDnsQueriesThere()
     {
         const string endpoint = "aaaaaaaaaaaa1";

@@ -3,6 +3,8 @@ using Swarm.Networking.Agent.Docker;
 
 namespace Swarm.Networking.Agent.Tests.Docker;
 
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class SandboxWatchTests
 {
     [Fact]

@@ -16,6 +16,8 @@ namespace Swarm.Networking.Agent.Tests.Gossip;
 /// <summary>
 /// Tests two nodes with the real kernel that know each other only through the gossip protocol, as a node and a Docker Engine do. Needs root.
 /// </summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class TwoMembersTests : IAsyncDisposable
 {
     private static readonly IPAddress VirtualAddress = IPAddress.Parse("10.0.1.2");

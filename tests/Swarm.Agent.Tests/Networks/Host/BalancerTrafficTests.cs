@@ -11,6 +11,8 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Networking.Agent.Tests.Host;
 
 /// <summary>Tests what a node reports about the clients of a service that scales to zero, with the real kernel. Needs root.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class BalancerTrafficTests : IAsyncDisposable
 {
     private readonly TestHosts _hosts = new();

@@ -8,6 +8,8 @@ using Swarm.Networking.Links;
 namespace Swarm.Networking.Agent.Tests.Host;
 
 /// <summary>Tests which networks of other nodes a node removes. Needs root.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class FormerNetworksTests
 {
     [Fact]

@@ -18,6 +18,8 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Networking.Agent.Tests.Host;
 
 /// <summary>Tests two nodes with the real kernel. Their managers send the content that a real cluster would send. Needs root.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NodeNetworksTests : IAsyncDisposable
 {
     private static readonly IPAddress VirtualAddress = IPAddress.Parse("10.0.1.2");

@@ -11,6 +11,8 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Networking.Agent.Tests.Host;
 
 /// <summary>Tests processes that the executor starts in the networks of a node.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class ProcessTaskTests : IAsyncDisposable
 {
     private readonly TestHosts _hosts = new();

@@ -4,6 +4,8 @@ using Swarm.Networking.Agent.Host;
 namespace Swarm.Networking.Agent.Tests.Host;
 
 /// <summary>Tests the network namespaces of tasks with the real kernel. Needs root.</summary>
+[Level(TestLevel.Long)]
+[Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class TaskNamespacesTests : IDisposable
 {
     private readonly TaskNamespaces _namespaces = new($"test{Environment.ProcessId}");

@@ -24,6 +24,7 @@ public sealed class ChangeOrderTests
     [Fact]
     public void Changes_InAnyOrder_EndInTheSameDesiredState() =>
         Gen.Select(Change.Array[0, 40], Gen.Int[0, 1_000_000])
+            .Seeded()
             .Sample(
                 static (history, seed) =>
                 {

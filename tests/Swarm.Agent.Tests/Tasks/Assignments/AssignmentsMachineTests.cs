@@ -170,6 +170,7 @@ public sealed class AssignmentsMachineTests
         );
         message
             .Array[1, 20]
+            .Seeded()
             .Sample(messages =>
             {
                 var machine = new AssignmentsMachine([]);

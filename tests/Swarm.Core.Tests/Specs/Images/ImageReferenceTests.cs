@@ -51,6 +51,7 @@ public class ImageReferenceTests
         Gen.Char["abzAZ019._-/:@[]é \n"]
             .Array[0, 60]
             .Select(static chars => new string(chars))
+            .Seeded()
             .Sample(static text =>
             {
                 if (ImageReference.FindProblem(text) is not null)

@@ -2,6 +2,7 @@
 namespace Swarm.DockerClients.Tests.Replay;
 
 /// <summary>Tests how outputs of the docker command are compared.</summary>
+[Level(TestLevel.Fast)]
 public sealed class ComparableOutputTests
 {
     private const string Text = """

@@ -36,6 +36,7 @@ public class AuthorityRewriterTests
                 Gen.Int[1, 200],
                 Gen.Byte.Array[0, 100]
             )
+            .Seeded()
             .Sample(
                 (requests, cut, data) =>
                 {

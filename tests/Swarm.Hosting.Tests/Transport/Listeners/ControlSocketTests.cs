@@ -40,6 +40,8 @@ public sealed class ControlSocketTests : IDisposable
 
     // Go's gRPC library sends the path of the socket as :authority: raw (1.53) or percent-encoded (1.79).
     [Theory]
+    [Level(TestLevel.Long)]
+    [Needs("curl")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Curl_PathAsAuthority_ReachesTheService(bool encoded)
@@ -56,6 +58,8 @@ public sealed class ControlSocketTests : IDisposable
 
     // Several requests on one connection use the client's dynamic table. The server's copy of the table must stay the same.
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs("curl")]
     public async Task Curl_ManyRequestsOnOneConnection_AllReachTheService()
     {
         await using RpcServer server = await ServeAsync();
@@ -118,6 +122,7 @@ public sealed class ControlSocketTests : IDisposable
 
     // Opening a named pipe waits for its other end. The start must not wait.
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Start_NamedPipeInThePlace_IsRejectedAtOnceAndKept()
     {
         using (var mkfifo = Process.Start("mkfifo", [SocketPath]))

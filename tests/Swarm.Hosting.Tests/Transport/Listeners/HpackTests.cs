@@ -106,6 +106,7 @@ public class HpackTests
     public void Decode_AnyBytes_NeverFailsOtherwise() =>
         Gen
             .Byte.Array[0, 60]
+            .Seeded()
             .Sample(block =>
             {
                 try
@@ -134,7 +135,7 @@ public class HpackTests
 
     [Fact]
     public void Huffman_AnyBytes_RoundTrip() =>
-        Gen.Byte.Array[0, 300].Sample(text => HpackHuffman.Decode(HpackHuffman.Encode(text)).AsSpan().SequenceEqual(text));
+        Gen.Byte.Array[0, 300].Seeded().Sample(text => HpackHuffman.Decode(HpackHuffman.Encode(text)).AsSpan().SequenceEqual(text));
 
     [Fact]
     public void Huffman_ExamplesOfAppendixC_EncodeToTheirBytes()
@@ -150,6 +151,7 @@ public class HpackTests
     public void Encode_AnyHeaders_DecodeBackWithoutATable() =>
         Gen.Select(Gen.Byte.Array[1, 400], Gen.Byte.Array[0, 400], Gen.Bool)
             .List[0, 10]
+            .Seeded()
             .Sample(headers =>
             {
                 var output = new ArrayBufferWriter<byte>();

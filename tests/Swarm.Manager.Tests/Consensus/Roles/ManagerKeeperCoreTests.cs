@@ -281,9 +281,9 @@ public sealed class ManagerKeeperCoreTests
     public void RandomFaults_CauseOnlySafeChanges_AndEndWithTheWantedNumber()
     {
         var kinds = new HashSet<string>();
-        Assert.All(Enumerable.Range(1, TestSeeds.Of(60)), seed =>
+        Assert.All(TestSeeds.Of(fast: 15, all: 60), seed =>
         {
-            var random = new SeededRandom((ulong)seed);
+            var random = new SeededRandom(seed);
             int wanted = 1 + (2 * random.Next(4));
             var world = KeeperWorld.Create(wanted, "a", "bcdefgh"[..random.Next(8)]);
             for (int step = 0; step < 30; step++)

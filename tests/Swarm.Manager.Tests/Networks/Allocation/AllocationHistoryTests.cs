@@ -19,7 +19,7 @@ public sealed class AllocationHistoryTests
     [Fact]
     public async Task Allocator_AnyHistory_GivesEachNumberOnceAndLosesNone()
     {
-        for (ulong seed = 1; seed <= (ulong)TestSeeds.Of(60); seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 10, all: 60))
         {
             await using var world = new World();
             Play(world, seed, changesLeader: true);

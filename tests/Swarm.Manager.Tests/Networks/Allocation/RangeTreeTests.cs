@@ -18,34 +18,36 @@ public sealed class RangeTreeTests
 
     [Fact]
     public void Tree_AnyHistory_EqualsAListOfNumbers() =>
-        Histories.Sample(
-            history =>
-            {
-                var tree = new RangeTree(Bits);
-                int[] uses = new int[Size];
-                var added = new List<(int First, int Length)>();
-                foreach ((bool adds, int number, int length) in history)
+        Histories
+            .Seeded()
+            .Sample(
+                history =>
                 {
-                    (int First, int Length) part = (number & -(Size >> length), length);
-                    if (!adds && added.Count > 0)
+                    var tree = new RangeTree(Bits);
+                    int[] uses = new int[Size];
+                    var added = new List<(int First, int Length)>();
+                    foreach ((bool adds, int number, int length) in history)
                     {
-                        part = added[number % added.Count];
-                        added.Remove(part);
-                        tree.Remove((uint)part.First, part.Length);
-                        Count(uses, part, -1);
-                    }
-                    else if (length > 1)
-                    {
-                        added.Add(part);
-                        tree.Add((uint)part.First, part.Length);
-                        Count(uses, part, 1);
-                    }
+                        (int First, int Length) part = (number & -(Size >> length), length);
+                        if (!adds && added.Count > 0)
+                        {
+                            part = added[number % added.Count];
+                            added.Remove(part);
+                            tree.Remove((uint)part.First, part.Length);
+                            Count(uses, part, -1);
+                        }
+                        else if (length > 1)
+                        {
+                            added.Add(part);
+                            tree.Add((uint)part.First, part.Length);
+                            Count(uses, part, 1);
+                        }
 
-                    AssertEqual(uses, tree, number);
-                }
-            },
-            iter: 300
-        );
+                        AssertEqual(uses, tree, number);
+                    }
+                },
+                iter: 300
+            );
 
     [Theory]
     [InlineData(0)]

@@ -285,6 +285,8 @@ public class ClusterCaTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    [Needs("openssl")]
     public void IssuedCertificate_OpenSsl_VerifiesIt()
     {
         ClusterCa ca = ClusterCa.Create(Issuer, DateTimeOffset.UtcNow);

@@ -23,6 +23,7 @@ public class JoinTokenTests
     public void Create_AnySecret_ParsesBackAndMatchesItsRootOnly() =>
         Gen
             .Byte.Array[16]
+            .Seeded()
             .Sample(secret =>
             {
                 JoinToken token = JoinToken.Parse(" " + JoinToken.Create(Root, secret).Text + "\n");

@@ -9,6 +9,7 @@ public class RenewalScheduleTests
     [Fact]
     public void Next_AnyLife_IsWithinFiftyAndEightyPercent() =>
         Gen.Select(Gen.ULong, Gen.Long[3600, 864_000_00])
+            .Seeded()
             .Sample(
                 (seed, seconds) =>
                 {

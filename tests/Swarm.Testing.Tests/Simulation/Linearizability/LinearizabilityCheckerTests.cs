@@ -47,6 +47,7 @@ public sealed class LinearizabilityCheckerTests
     public void Check_SmallHistories_AgreesWithEveryPermutation() =>
         Gen.Select(Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 2], Gen.Int[0, 12], Gen.Int[1, 6])
             .List[1, 6]
+            .Seeded()
             .Sample(
                 raw =>
                 {

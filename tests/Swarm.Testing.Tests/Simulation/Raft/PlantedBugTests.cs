@@ -4,6 +4,7 @@ using System.Globalization;
 namespace Swarm.Simulation.Tests.Raft;
 
 /// <summary>Tests that random simulations find known bugs. There is no special scenario for any of these bugs.</summary>
+[Level(TestLevel.Long)]
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
     [Theory]

@@ -19,28 +19,32 @@ public sealed class GossipSafetyTests
     [Fact]
     public void RandomHistories_WithDamagedAndReplayedMessages_EndWithAgreement()
     {
-        for (int seed = 1; seed <= TestSeeds.Of(500); seed++)
-        {
-            SimulatedGroup group = GossipGroupTests.Create(seed, 3 + (seed % 4), static o => o.SyncInterval = TimeSpan.FromSeconds(5));
-            (group.Loss, group.Damage, group.Replay) = (group.Next(20), group.Next(8), group.Next(10));
-            for (int step = 0; step < 12; step++)
+        TestSeeds
+            .Of(fast: 40, all: 500)
+            .ForEach(seed =>
             {
-                Disturb(group);
-                group.Run(TimeSpan.FromSeconds(group.Next(5)));
-            }
-
-            (group.Loss, group.Damage, group.Replay) = (0, 0, 0);
-            group.Sides.Clear();
-            for (int second = 0; group.FindDifference().Length > 0; second++)
-            {
-                if (second == 1200)
+                SimulatedGroup group = GossipGroupTests.Create((int)seed, 3 + (int)(seed % 4), static o =>
+                    o.SyncInterval = TimeSpan.FromSeconds(5)
+                );
+                (group.Loss, group.Damage, group.Replay) = (group.Next(20), group.Next(8), group.Next(10));
+                for (int step = 0; step < 12; step++)
                 {
-                    Assert.Fail($"seed {seed}:\n{group}");
+                    Disturb(group);
+                    group.Run(TimeSpan.FromSeconds(group.Next(5)));
                 }
 
-                group.Run(TimeSpan.FromSeconds(1));
-            }
-        }
+                (group.Loss, group.Damage, group.Replay) = (0, 0, 0);
+                group.Sides.Clear();
+                for (int second = 0; group.FindDifference().Length > 0; second++)
+                {
+                    if (second == 1200)
+                    {
+                        Assert.Fail($"seed {seed}:\n{group}");
+                    }
+
+                    group.Run(TimeSpan.FromSeconds(1));
+                }
+            });
     }
 
     [Fact]

@@ -54,6 +54,7 @@ public sealed class RaftMessageWireTests
     [Fact]
     public void Write_AnyMessage_GeneratedTypesReadTheSame() =>
         Gen.Select(Message, Bytes)
+            .Seeded()
             .Sample(
                 static (message, chunk) =>
                 {
@@ -94,6 +95,7 @@ public sealed class RaftMessageWireTests
     [Fact]
     public void Read_WhatGeneratedTypesWrite_IsTheSame() =>
         Gen.Select(Message, Bytes)
+            .Seeded()
             .Sample(
                 static (message, chunk) =>
                 {
@@ -124,6 +126,7 @@ public sealed class RaftMessageWireTests
     public void Read_ManyMessages_AllInOrder() =>
         Message
             .Array[0, 20]
+            .Seeded()
             .Sample(static messages =>
             {
                 byte[] written = new RaftEnvelope(messages.Select(static m => new RaftMessageWire(m))).ToByteArray();
@@ -147,6 +150,7 @@ public sealed class RaftMessageWireTests
     [Fact]
     public void Read_CutAnywhere_IsRejectedOrAShorterMessage() =>
         Gen.Select(Message, Gen.Double[0, 1])
+            .Seeded()
             .Sample(
                 static (message, at) =>
                 {

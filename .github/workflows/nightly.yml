@@ -1,0 +1,17 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    uses: ./.github/workflows/debian.yml
+    with:
+      name: long
+      command: ./test.sh --all --fail-skips
+      results: artifacts/test-logs

@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Tests;
+
+/// <summary>
+/// Sets the trait <c>Level</c> of tests. The attribute of a method wins over that of its class, and that one wins over that of the assembly.
+/// Without any of them, a test is <see cref="TestLevel.Fast"/>.
+/// </summary>
+[AttributeUsage(AttributeTargets.Assembly | AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class LevelAttribute(TestLevel level) : Attribute
+{
+    public TestLevel Level => level;
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
+using Xunit.Sdk;
+using Xunit.v3;
+
+[assembly: TestFramework(typeof(LevelFramework))]
+
+namespace Swarm.Tests;
+
+/// <summary>
+/// Gives each test the trait <c>Level</c>, and skips tests whose needs are not met. A runner sees only the fast level, unless its command line
+/// names a level: <c>--filter-trait Level=Smoke</c>, or <c>'Level=*'</c> for all. So <c>dotnet test</c> and each IDE run the same tests.
+/// </summary>
+public sealed class LevelFramework : XunitTestFramework
+{
+    private const string Trait = "Level";
+
+    private static readonly bool IsLevelNamed = Array.Exists(Environment.GetCommandLineArgs(), static argument =>
+        argument.Contains($"{Trait}=", StringComparison.OrdinalIgnoreCase)
+    );
+
+    protected override ITestFrameworkDiscoverer CreateDiscoverer(Assembly assembly) =>
+        new Discoverer(((XunitTestFrameworkDiscoverer)base.CreateDiscoverer(assembly)).TestAssembly);
+
+    private sealed class Discoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
+    {
+        protected override ValueTask<bool> FindTestsForMethod(
+            IXunitTestMethod testMethod,
+            ITestFrameworkDiscoveryOptions discoveryOptions,
+            Func<ITestCase, ValueTask<bool>> discoveryCallback
+        )
+        {
+            TestLevel level = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level ?? TestLevel.Fast;
+            if (level != TestLevel.Fast && !IsLevelNamed)
+            {
+                return ValueTask.FromResult(true);
+            }
+
+            IEnumerable<string> needs = AttributesOf<NeedsAttribute>(testMethod).SelectMany(static attribute => attribute.Needs).Reverse();
+            string? lack = level == TestLevel.Fast ? null : TestMachine.FindLack(needs);
+            return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
+            {
+                var test = (XunitTestCase)found;
+                test.Traits[Trait] = [level.ToString()];
+                return discoveryCallback(lack is null ? test : Skip(test, lack));
+            });
+        }
+
+        private static XunitTestCase Skip(XunitTestCase test, string reason) =>
+            new(
+                test.TestMethod,
+                test.TestCaseDisplayName,
+                test.UniqueID,
+                test.Explicit,
+                skipReason: reason,
+                traits: test.Traits,
+                testMethodArguments: test.TestMethodArguments
+            );
+
+        private static IEnumerable<T> AttributesOf<T>(IXunitTestMethod test)
+            where T : Attribute =>
+            test
+                .Method.GetCustomAttributes<T>()
+                .Concat(test.TestClass.Class.GetCustomAttributes<T>())
+                .Concat(test.TestClass.Class.Assembly.GetCustomAttributes<T>());
+    }
+}

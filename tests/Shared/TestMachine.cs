@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+
+namespace Swarm.Tests;
+
+/// <summary>Finds the repository, its built programs, and the programs and rights of the machine on which the tests run.</summary>
+internal static class TestMachine
+{
+    /// <summary>The user root, with the right to create namespaces.</summary>
+    public const string Root = "root";
+
+    /// <summary>A kernel with IPVS.</summary>
+    public const string Ipvs = "IPVS";
+
+    /// <summary>A browser of the Chromium family.</summary>
+    public const string Browser = "chromium";
+
+    /// <summary>The current Docker Engine and its plugins, which <c>./test.sh --smoke</c> downloads.</summary>
+    public const string CurrentDocker = "a current Docker Engine";
+
+    private const int CapSysAdmin = 21;
+
+    private static readonly string[] Browsers = [Browser, "chromium-browser", "google-chrome", "google-chrome-stable"];
+
+    /// <summary>Gets the folder that contains <c>Swarm.sln</c>.</summary>
+    public static string Repository { get; } = FindRepository();
+
+    /// <summary>Gets the path of a program of the solution. It has the configuration of the tests: Debug or Release.</summary>
+    /// <param name="project">The name of its project.</param>
+    public static string BuiltProgram(string project)
+    {
+        var configuration = new DirectoryInfo(AppContext.BaseDirectory);
+        return Path.Combine(configuration.Parent!.Parent!.FullName, project, configuration.Name, project);
+    }
+
+    /// <summary>Gets the path of a program that is installed, or that <c>./test.sh</c> has downloaded. Null if there is none.</summary>
+    public static string? FindProgram(string name)
+    {
+        string[] names = name == Browser ? Browsers : [name];
+        string[] folders =
+        [
+            Path.Combine(Repository, "artifacts", "tools", "prometheus", "usr", "bin"),
+            .. (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator),
+        ];
+        return folders.SelectMany(folder => names.Select(file => Path.Combine(folder, file))).FirstOrDefault(File.Exists);
+    }
+
+    /// <summary>Gets why this machine cannot run a test with these needs. Null if it can.</summary>
+    public static string? FindLack(IEnumerable<string> needs) =>
+        OperatingSystem.IsLinux() ? needs.Select(FindLack).FirstOrDefault(static lack => lack is not null) : "This test needs Linux.";
+
+    private static string? FindLack(string need)
+    {
+        const string Install = "If you are root, ./test.sh installs it.";
+        switch (need)
+        {
+            case Root:
+                return MayCreateNamespaces() ? null : "This test needs root. In a container, it also needs the option --privileged.";
+            case Ipvs:
+                return File.Exists("/proc/net/ip_vs") ? null : "This test needs a kernel with IPVS. Run it with eng/kernel-tests.sh.";
+            case CurrentDocker:
+                bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
+                return isDownloaded ? null : $"This test needs {need}. {Install}";
+            case ['/', ..]:
+                return Path.Exists(need) ? null : $"This test needs {need}. {Install}";
+            default:
+                return FindProgram(need) is not null ? null : $"This test needs the program {need}. {Install}";
+        }
+    }
+
+    private static bool MayCreateNamespaces()
+    {
+        string capabilities = File.ReadLines("/proc/self/status")
+            .First(static line => line.StartsWith("CapEff:", StringComparison.Ordinal));
+        ulong bits = ulong.Parse(capabilities["CapEff:".Length..], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+        return Environment.IsPrivilegedProcess && (bits & (1UL << CapSysAdmin)) != 0;
+    }
+
+    private static string FindRepository()
+    {
+        string? folder = AppContext.BaseDirectory;
+        while (folder is not null && !File.Exists(Path.Combine(folder, "Swarm.sln")))
+        {
+            folder = Path.GetDirectoryName(folder);
+        }
+
+        return folder
+            ?? throw new InvalidOperationException(
+                $"No folder above {AppContext.BaseDirectory} contains Swarm.sln. Run the tests inside the repository."
+            );
+    }
+}

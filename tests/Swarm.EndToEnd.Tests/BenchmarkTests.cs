@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.EndToEnd.Tests;
+
+/// <summary>Runs each benchmark once with a small size, so that it still works when somebody needs it. No test reads its figures.</summary>
+public sealed class BenchmarkTests
+{
+    // Without these variables, servers of the compiler would continue to run, and keep the output open.
+    private static readonly Dictionary<string, string> NoServers = new()
+    {
+        ["MSBUILDDISABLENODEREUSE"] = "1",
+        ["UseSharedCompilation"] = "false",
+    };
+
+    [Theory]
+    [InlineData("calibrate 1")]
+    [InlineData("costs create write follow log")]
+    [InlineData("managers 1 three:1 control:1 one:1")]
+    [InlineData("scale --nodes 10 join create:50")]
+    [InlineData("raft 1")]
+    [InlineData("converge 1 3 30")]
+    [InlineData("inproc 100 1")]
+    [InlineData("failover 1")]
+    public Task Script_Succeeds(string arguments) => RunScriptAsync(arguments);
+
+    [Theory]
+    [Needs(TestMachine.Root, "dockerd")]
+    [InlineData("docker --runs 1 --replicas 2 --rounds 1")]
+    [InlineData("waiting-clients --clients 2 --services 2 --seconds 1 --rounds 1")]
+    public Task Script_WithDockerEngines_Succeeds(string arguments) => RunScriptAsync(arguments);
+
+    [Fact]
+    [Needs(TestMachine.Root, "linux.uml", "ipvsadm")]
+    public Task Script_WithTheKernel_Succeeds() => RunScriptAsync("net 1");
+
+    [Theory]
+    [InlineData("Swarm.Benchmarks")]
+    [InlineData("Scenarios")]
+    public async Task BenchmarkDotNet_RunsEachMethodOnce(string program)
+    {
+        string results = Path.Combine(Tool.Root, "artifacts", "benchmarks", program);
+
+        ToolResult run = await Tool.RunLongProgramAsync(
+            Tool.Path(program),
+            null,
+            "--filter",
+            "*",
+            "--job",
+            "dry",
+            "--inProcess",
+            "--artifacts",
+            results
+        );
+
+        Assert.True(run.ExitCode == 0, run.Output + run.Error);
+    }
+
+    private static async Task RunScriptAsync(string arguments)
+    {
+        ToolResult run = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "bench.sh"), NoServers, arguments.Split(' '));
+
+        Assert.True(run.ExitCode == 0, run.Output + run.Error);
+    }
+}
