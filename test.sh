@@ -13,7 +13,7 @@ set -uo pipefail
 cd "$(dirname "$0")" || exit 1
 . eng/need.sh
 
-levels=() names=() options=(--no-ansi --no-progress --ignore-exit-code 8) precompile=false
+levels=() names=() options=(--no-ansi --progress off --ignore-exit-code 8) precompile=false
 for argument in "$@"; do
   help_if_requested "$argument"
   case "$argument" in

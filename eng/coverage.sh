@@ -11,7 +11,7 @@ rm -rf "$out"
 dotnet tool restore >/dev/null
 dotnet build -v:q -nologo -clp:ErrorsOnly
 dotnet dotnet-coverage collect --nologo --settings eng/coverage.config --output-format cobertura --output "$out/cobertura.xml" \
-  "dotnet test --no-build --no-progress"
+  "dotnet test --no-build --progress off"
 dotnet reportgenerator -reports:"$out/cobertura.xml" -targetdir:"$out" '-reporttypes:Html;TextSummary' -verbosity:Error
 echo
 grep -E '^  Line coverage|^(Swarm|swarm)' "$out/Summary.txt" | tr -s ' ' | awk '{ value = $NF; $NF = ""; printf "%-28s %7s\n", $0, value }'

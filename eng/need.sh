@@ -235,7 +235,7 @@ build_and_run() {
 }
 
 # build_and_test PROJECT ARGUMENT...: runs tests of a project in the same way, whatever their level is. The arguments select them.
-build_and_test() { build_and_run "$1" --no-progress --filter-trait 'Level=*' "${@:2}"; }
+build_and_test() { build_and_run "$1" --progress off --filter-trait 'Level=*' "${@:2}"; }
 
 # triple_of ARCHITECTURE: prints the name of an architecture in the names of compilers.
 triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-linux-gnu ;; esac; }
@@ -258,12 +258,9 @@ need_native() {
 }
 
 # publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder. The log is in FOLDER.log.
-# With quick=yes, the folder contains .NET instead of a native program.
 publish_native() {
   local options=(-p:SwarmAot=true)
-  if [ "${quick:-no}" = yes ]; then
-    options=(--self-contained)
-  elif [ "$2" != "$architecture_here" ]; then
+  if [ "$2" != "$architecture_here" ]; then
     options+=("-p:ObjCopyName=$(triple_of "$2")-objcopy")
   elif ! command -v clang >/dev/null 2>&1; then
     options+=(-p:CppCompilerAndLinker=gcc)

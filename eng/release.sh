@@ -5,7 +5,6 @@
 #   --arch ARCHITECTURE           x64 or arm64; can be repeated (default: the architecture of this machine)
 #   --out FOLDER                  another folder for the files
 #   --base-image IMAGE            the base of the container image, for example of your own registry. It needs OpenSSL 3
-#   --quick                       only for tests: takes a minute instead of several, but the files are larger, because they contain .NET
 #
 # The programs are native, so the machines need no .NET. Each file has the version and the architecture in its name. The version comes from
 # the last tag, as for the packages.
@@ -13,16 +12,15 @@ set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
 . eng/need.sh
 umask 022
-parts=() architectures=() out=artifacts/release base=() quick=no compression=-Zxz
+parts=() architectures=() out=artifacts/release base=()
 while [ $# -gt 0 ]; do
   case "$1" in
     programs | deb | image) parts+=("$1") ;;
     --arch) architectures+=("${2:-}"); shift ;;
     --out) out=${2:-}; shift ;;
     --base-image) base=("-p:ContainerBaseImage=${2:-}"); shift ;;
-    --quick) quick=yes compression=-Znone ;;
     -h | --help) help_if_requested "$1" ;;
-    *) echo "Error: unknown argument '$1'. Use programs, deb, image, --arch, --out, --base-image, --quick or --help." >&2; exit 2 ;;
+    *) echo "Error: unknown argument '$1'. Use programs, deb, image, --arch, --out, --base-image or --help." >&2; exit 2 ;;
   esac
   shift
 done
@@ -34,15 +32,13 @@ done
 
 # collect ARCHITECTURE FOLDER: publishes the programs, and copies them and their libraries to a folder.
 collect() {
-  local program work=artifacts/native/$1 libraries=(-name '*.so')
-  # The programs share .NET.
-  [ $quick = no ] || libraries=(! -name '*.pdb' ! -name '*.xml')
+  local program work=artifacts/native/$1
   rm -rf "$2"
   mkdir -p "$2"
   for program in swarmctl swarmd swarm-rafttool; do
     publish_native "$program" "$1" "$work/$program" || return 1
     cp "$work/$program/$program" "$2/" || return 1
-    find "$work/$program" -maxdepth 1 -type f "${libraries[@]}" -exec cp -t "$2" {} + || return 1
+    find "$work/$program" -maxdepth 1 -type f -name '*.so' -exec cp -t "$2" {} + || return 1
   done
   cp LICENSE "$2/" && chmod 755 "$2/swarmd" "$2/swarmctl" "$2/swarm-rafttool"
 }
@@ -72,7 +68,7 @@ make_deb() {
   # The newest version of glibc whose functions the programs use.
   libc=$(grep -aohE 'GLIBC_2\.[0-9]+' "$2"/* | sort -uV | tail -n 1)
   depends="libc6 (>= ${libc#GLIBC_}), libssl3"
-  # With --quick, the files contain .NET, which needs the libraries of C++.
+  # Native libraries of other packages can need the libraries of C++.
   for library in 'libgcc-s1 libgcc_s.so.1' 'libstdc++6 libstdc++.so.6'; do
     ! grep -qaF "${library#* }" "$2"/* || depends+=", ${library% *}"
   done
@@ -94,7 +90,7 @@ Description: node and command-line client of Swarm clusters
  state of a stopped manager (swarm-rafttool).
 TEXT
   chmod -R go-w "$tree"
-  dpkg-deb --root-owner-group $compression --build "$tree" "$out/swarmd_${debian_version}_$debian.deb" >/dev/null
+  dpkg-deb --root-owner-group -Zxz --build "$tree" "$out/swarmd_${debian_version}_$debian.deb" >/dev/null
 }
 
 # make_image ARCHITECTURE FOLDER: the .NET SDK adds the folder to the base image.
@@ -109,7 +105,7 @@ make_image() {
 }
 
 need_dotnet || exit 1
-[ $quick = yes ] || for architecture in "${architectures[@]}"; do need_native "$architecture" || exit 1; done
+for architecture in "${architectures[@]}"; do need_native "$architecture" || exit 1; done
 mkdir -p "$out" && out=$(cd "$out" && pwd) || exit 1
 for architecture in "${architectures[@]}"; do
   files=artifacts/native/$architecture/files

@@ -3,7 +3,7 @@
 # step, all services run, all ports respond on all machines, and no task has restarted on a machine that the step did not touch. Needs root.
 #
 #   eng/week.sh             all steps
-#   eng/week.sh --short     some steps, in about five minutes; ./test.sh --all runs them
+#   eng/week.sh --short     some steps, in about five minutes; ./test.sh --all OperatorsWeek runs them
 #   eng/week.sh STEP...     only these steps; --list prints their names
 #   eng/week.sh normal_hour an hour of releases and drains, in which no alert may fire; this step is not part of the week
 #   --keep                  after an error, the cluster runs until you press Ctrl-C

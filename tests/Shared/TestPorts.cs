@@ -6,45 +6,36 @@ namespace Swarm.Tests;
 
 /// <summary>Reserves TCP ports on 127.0.0.1 for processes that a test starts later. Thread-safe.</summary>
 /// <remarks>
-/// Several test programs run at the same time. So each port has a lock file until the test program ends. The ports are below the range from
-/// which Linux selects the local ports of connections.
+/// Several test programs run at the same time, also those of other users. So a program claims a port: it binds the UDP port that is
+/// <see cref="Count"/> lower, until the program ends. The ports are below the range from which Linux selects the local ports of connections.
 /// </remarks>
 internal static class TestPorts
 {
-    private const int First = 12_000;
-    private const int Count = 18_000;
+    private const int First = 21_000;
+    private const int Count = 9_000;
 
-    private static readonly List<FileStream> Locks = [];
+    private static readonly List<UdpClient> Claims = [];
     private static int s_next = (int)(Environment.ProcessId * 97L % Count);
 
     /// <summary>Gets a port that nobody uses, and that no other test gets.</summary>
     public static int Take()
     {
-        string directory = Path.Combine(Path.GetTempPath(), "swarm-test-ports");
-        Directory.CreateDirectory(directory);
         for (int i = 0; i < Count; i++)
         {
             int port = First + (int)((uint)Interlocked.Increment(ref s_next) % Count);
             try
             {
-                var claim = new FileStream(
-                    Path.Combine(directory, $"{port}"),
-                    FileMode.OpenOrCreate,
-                    FileAccess.Write,
-                    FileShare.None,
-                    1,
-                    FileOptions.DeleteOnClose
-                );
+                var claim = new UdpClient(new IPEndPoint(IPAddress.Loopback, port - Count));
                 using var listener = new TcpListener(IPAddress.Loopback, port);
                 listener.Start();
-                lock (Locks)
+                lock (Claims)
                 {
-                    Locks.Add(claim);
+                    Claims.Add(claim);
                 }
 
                 return port;
             }
-            catch (Exception e) when (e is IOException or SocketException)
+            catch (SocketException)
             {
                 // Another test or program uses this port.
             }

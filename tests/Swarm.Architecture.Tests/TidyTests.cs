@@ -47,7 +47,9 @@ public sealed partial class TidyTests
         AssertNone(
             RepositoryRoot
                 .Files("tests", "*.cs")
-                .Where(f => UnseededSample().IsMatch(File.ReadAllText(f)))
+                .Where(f =>
+                    !f.EndsWith(nameof(TidyTests) + ".cs", StringComparison.Ordinal) && UnseededSample().IsMatch(File.ReadAllText(f))
+                )
                 .Select(f => $"{RepositoryRoot.Relative(f)}: call Seeded() before Sample")
         );
 

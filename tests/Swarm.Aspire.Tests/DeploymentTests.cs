@@ -14,6 +14,7 @@ using Swarm.Testing;
 namespace Swarm.Aspire.Tests;
 
 /// <summary>Deploys an application to a complete cluster. The images are small, and the containers do nothing.</summary>
+[Level(TestLevel.Long)]
 public sealed class DeploymentTests : IAsyncLifetime
 {
     private readonly ConcurrentDictionary<string, ContainerExecutor> _nodes = new(StringComparer.Ordinal);
@@ -37,6 +38,7 @@ public sealed class DeploymentTests : IAsyncLifetime
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Deploy_AgainWithoutAChange_SendsNoImageAndReplacesNoTask()
     {
         await DeployAsync();

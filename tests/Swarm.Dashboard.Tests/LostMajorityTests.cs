@@ -14,6 +14,7 @@ using Swarm.Testing;
 namespace Swarm.Dashboard.Tests;
 
 /// <summary>Signs in with a client file while most managers are down. This is when people need the page.</summary>
+[Level(TestLevel.Long)]
 public sealed class LostMajorityTests
 {
     [Fact]

@@ -85,16 +85,19 @@ public sealed class WorkDocumentTests : IDisposable
 
     [Fact]
     [Level(TestLevel.Smoke)]
-    public async Task Readme_ItsProgramRunsThreeCopies()
+    public async Task Readme_ItsProgramRunsItsWork()
     {
+        string[] expected = ["mailer.3.", "billing runs"];
+
+        // The program runs alone here. The tests of Swarm.Hosting start several peers.
         string printed = await DocumentedCode.RunAsync(
             "README.md",
-            "AddWork<Hello>",
-            ("AddSwarmNode()", $"AddSwarmNode(node => node.StateDirectory = \"{_home}/node\")"),
-            ("await builder.Build().RunAsync();", RunUntil("Hello from hello.3."))
+            "AddWork<Mailer>",
+            ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
+            ("await builder.Build().RunAsync();", RunUntil(expected))
         );
 
-        Assert.Contains("Hello from hello.3.", printed, StringComparison.Ordinal);
+        Assert.All(expected, line => Assert.Contains(line, printed, StringComparison.Ordinal));
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -8,30 +9,56 @@ using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Security;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;
 
 /// <summary>
-/// Nodes in this process that can be managers. Each node has its own simulated disk for its log. The clocks run, because elections need
-/// a running clock.
+/// Nodes in this process that can be managers. Each node has its own simulated disk for its log. A test runs inside
+/// <see cref="RunAsync"/>: there, the virtual time advances whenever the test and all nodes wait.
 /// </summary>
 internal sealed class ManagerKit : IAsyncDisposable
 {
+    private static readonly TimeSpan MaxVirtualTime = TimeSpan.FromMinutes(30);
+
     private readonly InMemoryNetwork _network = new();
     private readonly OperatingSystemCertificateIssuer _issuer = new();
     private readonly NodeKit _lines = new();
     private readonly ILoggerFactory _loggers;
     private readonly List<SwarmNode> _nodes = [];
+    private readonly FakeTimeProvider _time = new(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
+    private readonly TestClusterMailboxes _mailboxes;
+    private readonly TestClusterClock _clock;
+    private readonly SeededRandom _seeds = new(1);
     private int _places;
 
-    public ManagerKit() => _loggers = LoggerFactory.Create(b => b.AddProvider(_lines));
+    public ManagerKit()
+    {
+        _loggers = LoggerFactory.Create(b => b.AddProvider(_lines));
+        _mailboxes = new TestClusterMailboxes(_time);
+        _clock = new TestClusterClock(_mailboxes, _time.Advance);
+    }
 
     public IEnumerable<string> Lines => _lines.Lines;
+
+    public TimeProvider Time => _time;
 
     /// <summary>Additional executors of the next nodes.</summary>
     public List<IExecutor> MoreExecutors { get; } = [];
 
     public ManagerPlace Place(string name) => new(name, ++_places);
+
+    /// <summary>Runs a test, and advances the time until the test ends.</summary>
+    public async Task RunAsync(Func<Task> test)
+    {
+        Task running = _mailboxes.Create("test").RunAsync(test);
+        if (!await _clock.WaitUntilAsync(() => running.IsCompleted, MaxVirtualTime))
+        {
+            Assert.Fail($"The test did not end within {MaxVirtualTime} of virtual time.\n{string.Join('\n', Lines.TakeLast(60))}");
+        }
+
+        await running;
+    }
 
     /// <summary>Creates a node. It is stopped at the latest when this object is disposed.</summary>
     public SwarmNode Node(ManagerPlace place, Action<SwarmNodeOptions>? configure = null)
@@ -43,13 +70,13 @@ internal sealed class ManagerKit : IAsyncDisposable
             StartTimeout = TestLimits.Hang,
         };
         configure?.Invoke(options);
-        var mailboxes = new ThreadPoolMailboxFactory(place.Time);
+        var mailboxes = new ShiftedMailboxes(_mailboxes, place.ClockShift);
         var node = new SwarmNode(
             options,
             new SwarmNodeDependencies
             {
-                Ids = TestIds.Create(),
-                Seed = TestIds.NextSeed(),
+                Ids = new SeededIdGenerator(_seeds.Fork()),
+                Seed = _seeds.NextUInt64(),
                 Executors = [new InProcessExecutor(mailboxes), .. MoreExecutors],
                 Identity = place.Identity,
                 Tasks = new InMemoryTaskStateStore(),
@@ -107,8 +134,19 @@ internal sealed class ManagerKit : IAsyncDisposable
         seenBy.Manager?.ManagerStatuses.Members.FirstOrDefault(m => m.NodeId == node.NodeId);
 
     /// <summary>Waits until a condition is true.</summary>
-    public Task WaitUntilAsync(string what, Func<bool> holds, params SwarmNode[] managers) =>
-        Eventually.TrueAsync(holds, () => string.Join('\n', managers.Select(Describe).Concat(Lines.TakeLast(60))), what);
+    public async Task WaitUntilAsync(string what, Func<bool> holds, params SwarmNode[] managers)
+    {
+        DateTimeOffset limit = _time.GetUtcNow() + TestLimits.Hang;
+        while (!holds())
+        {
+            if (_time.GetUtcNow() > limit)
+            {
+                Assert.Fail($"This did not happen: {what}.\n{string.Join('\n', managers.Select(Describe).Concat(Lines.TakeLast(60)))}");
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(100), _time);
+        }
+    }
 
     private static string Describe(SwarmNode node) =>
         $"{node.NodeId}: {node.Status}, leading {node.Manager?.Writer.IsLeading}, index {node.Manager?.Writer.Committed.Index}, "
@@ -118,7 +156,7 @@ internal sealed class ManagerKit : IAsyncDisposable
     {
         foreach (SwarmNode node in _nodes.AsEnumerable().Reverse())
         {
-            await node.DisposeAsync();
+            await RunAsync(() => node.DisposeAsync().AsTask());
         }
 
         _loggers.Dispose();

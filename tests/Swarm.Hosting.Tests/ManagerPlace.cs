@@ -16,8 +16,8 @@ internal sealed class ManagerPlace(string name, int number)
     /// <summary>Gets or sets a function that replaces the transport of the node.</summary>
     public Func<INodeTransport, INodeTransport> Transport { get; set; } = static transport => transport;
 
-    /// <summary>Gets or sets the clock of the node. Null: the system clock.</summary>
-    public TimeProvider? Time { get; set; }
+    /// <summary>Gets or sets how far the date of the node is ahead.</summary>
+    public TimeSpan ClockShift { get; set; }
 
     public SimulatedDisk Disk { get; set; } = new((ulong)number);
 

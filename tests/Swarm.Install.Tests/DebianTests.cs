@@ -76,21 +76,20 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
     }
 
     [Fact]
-    public async Task Package_WithDotnet_NeedsTheLibrariesOfCpp()
+    public async Task Package_HasNativePrograms_ThatNeedOpenSsl()
     {
         string needed = await cluster.Machines.SucceedAsync("node-1", "dpkg-query --show --showformat '${Depends}' swarmd");
         string runtime = await cluster.Machines.SucceedAsync("node-1", "find /usr/lib/swarmd/ -name libcoreclr.so");
 
-        // Native programs do not contain .NET.
-        string[] packages = runtime.Length == 0 ? ["libssl3"] : ["libssl3", "libgcc-s1", "libstdc++6"];
-        Assert.All(packages, p => Assert.Contains(p, needed, StringComparison.Ordinal));
+        Assert.Empty(runtime);
+        Assert.Contains("libssl3", needed, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task DotnetTool_OnAnotherComputer_ControlsTheCluster()
     {
         DirectoryInfo home = Directory.CreateTempSubdirectory("swarm-computer-");
-        string packages = home.CreateSubdirectory("packages").FullName;
+        string packages = home.CreateSubdirectory("artifacts/package").FullName;
         await ReleaseFiles.BuildAsync(
             "dotnet",
             "pack",
@@ -101,11 +100,6 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
             "-o",
             packages,
             "-p:MinVerVersionOverride=0.0.0"
-        );
-        await File.WriteAllTextAsync(
-            Path.Combine(home.CreateSubdirectory(".nuget/NuGet").FullName, "NuGet.Config"),
-            $"""<configuration><packageSources><clear /><add key="local" value="{packages}" /></packageSources></configuration>""",
-            TestContext.Current.CancellationToken
         );
         cluster.Machines.Environment = new Dictionary<string, string>
         {

@@ -2,6 +2,7 @@
 namespace Swarm.Raft.Hosting.Tests;
 
 /// <summary>Tests members that return with their old options and an empty directory.</summary>
+[Level(TestLevel.Long)]
 public sealed class LostDirectoryTests
 {
     [Theory]

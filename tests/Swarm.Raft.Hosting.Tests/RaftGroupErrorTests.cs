@@ -13,6 +13,7 @@ public sealed class RaftGroupErrorTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Group_WithoutAMajority_NamesTheUnreachableMembers()
     {
         string[] addresses = [.. Enumerable.Range(0, 3).Select(static _ => $"127.0.0.1:{TestPorts.Take()}")];

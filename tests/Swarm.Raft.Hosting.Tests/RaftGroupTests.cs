@@ -2,9 +2,11 @@
 namespace Swarm.Raft.Hosting.Tests;
 
 /// <summary>Tests groups of several hosts, with real sockets on loopback and real directories.</summary>
+[Level(TestLevel.Long)]
 public sealed class RaftGroupTests
 {
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Group_OfThree_AcceptsCommandsOnEachMember_AndSurvivesItsLeaderAndARestart()
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);

@@ -51,7 +51,7 @@ public sealed class PlacementPropertyTests
                         set.AddOrUpdateNode(changed);
                     }
                 },
-                iter: 2000
+                iter: TestSeeds.Size(fast: 600, all: 2000)
             );
 
     [Fact]

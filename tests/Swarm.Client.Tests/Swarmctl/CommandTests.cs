@@ -199,7 +199,7 @@ public sealed class CommandTests
     public async Task SecretAndConfig_CreateLsInspectRm()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        string file = Path.Combine(AppContext.BaseDirectory, $"data-{SystemIdGenerator.Instance.NewId()}");
+        string file = Path.GetTempFileName();
         await File.WriteAllTextAsync(file, "the-data", TestContext.Current.CancellationToken);
         foreach (string kind in new[] { "secret", "config" })
         {

@@ -49,6 +49,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Leave_JoinEndsAsManagerBeforeItIsCancelled_NeedsForce()
     {
         EngineApp first = await _kit.StartManagerAsync();
@@ -132,6 +133,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Leave_OneOfTwoManagersWithForce_TheOtherKeepsItsMajority()
     {
         (EngineApp first, EngineApp second) = await StartManagersAsync();
@@ -144,6 +146,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Init_ForceNewCluster_AfterTheLossOfTheOtherManager_ContinuesAlone()
     {
         (EngineApp first, EngineApp second) = await StartManagersAsync();

@@ -6,6 +6,7 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests.Http;
 
 /// <summary>Reads the state of a cluster that has lost the majority of its managers.</summary>
+[Level(TestLevel.Long)]
 public sealed class EarlierStateTests
 {
     [Fact]

@@ -10,6 +10,7 @@ using Swarm.Runtime;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Runs three hosts with the same peers, with TLS and with directories.</summary>
+[Level(TestLevel.Long)]
 public sealed class PeerHostsTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

@@ -179,14 +179,17 @@ public sealed class PeersTests : IAsyncDisposable
     {
         await using var kit = new ManagerKit();
         ManagerPlace[] places = [kit.Place("a"), kit.Place("b")];
-        places[1].Time = new ShiftedClock(TimeSpan.FromHours(-1));
+        places[1].ClockShift = TimeSpan.FromHours(-1);
         SwarmNode[] nodes = [.. places.Select(place => kit.Node(place, static o => (o.Peers, o.Secret) = (Peers(2), Secret)))];
 
-        Array.ForEach(nodes, static node => _ = node.StartAsync(TestContext.Current.CancellationToken));
+        await kit.RunAsync(async () =>
+        {
+            Array.ForEach(nodes, static node => _ = node.StartAsync(TestContext.Current.CancellationToken));
 
-        await kit.WaitUntilAsync("both nodes name the clock", () =>
-            nodes.All(static n => n.Status.StateReason.Contains("its clock differs from this clock by ", StringComparison.Ordinal))
-        );
+            await kit.WaitUntilAsync("both nodes name the clock", () =>
+                nodes.All(static n => n.Status.StateReason.Contains("its clock differs from this clock by ", StringComparison.Ordinal))
+            );
+        });
     }
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];

@@ -6,7 +6,7 @@ public sealed class LeaseSimulationTests
 {
     private static readonly TimeSpan AllowedStopTime = LeaseTimes.Default.EndAfter - LeaseTimes.Default.StopAfter;
 
-    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 6, all: 40)];
+    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 4, all: 40)];
 
     [Fact]
     public void HealthyCluster_AllWorkRunsSoon()
@@ -30,6 +30,7 @@ public sealed class LeaseSimulationTests
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public void Faults_WithWorkThatIgnoresItsStopRequest_AreDetected()
     {
         // This shows that the simulation finds work that runs twice.

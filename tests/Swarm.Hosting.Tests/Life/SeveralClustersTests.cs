@@ -18,97 +18,102 @@ public sealed class SeveralClustersTests : IAsyncDisposable
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Worker_Leaves_AndJoinsAgainInTheSameProcess_AsAnotherNode()
-    {
-        (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
-        SwarmNode a = await _kit.StartAsync(placeA);
-        SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
-        string before = b.NodeId;
+    public Task Worker_Leaves_AndJoinsAgainInTheSameProcess_AsAnotherNode() =>
+        _kit.RunAsync(async () =>
+        {
+            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            SwarmNode a = await _kit.StartAsync(placeA);
+            SwarmNode b = await _kit.JoinAsync(placeB, a, placeA, NodeRole.Worker);
+            string before = b.NodeId;
 
-        await b.LeaveAsync(cancellationToken: Cancellation);
-        Assert.Equal((SwarmNodeState.NoCluster, ""), (b.Status.State, b.NodeId));
-        await b.JoinAsync(placeA.Address, Token(a, NodeRole.Manager), Cancellation);
+            await b.LeaveAsync(cancellationToken: Cancellation);
+            Assert.Equal((SwarmNodeState.NoCluster, ""), (b.Status.State, b.NodeId));
+            await b.JoinAsync(placeA.Address, Token(a, NodeRole.Manager), Cancellation);
 
-        Assert.Equal((SwarmNodeState.Manager, a.ClusterId), (b.Status.State, b.ClusterId));
-        Assert.NotEqual(before, b.NodeId);
-        await _kit.WaitUntilAsync("both know each other", () =>
-            ManagerKit.MemberOf(b, a) is not null && ManagerKit.MemberOf(a, b) is not null
-        );
-    }
+            Assert.Equal((SwarmNodeState.Manager, a.ClusterId), (b.Status.State, b.ClusterId));
+            Assert.NotEqual(before, b.NodeId);
+            await _kit.WaitUntilAsync("both know each other", () =>
+                ManagerKit.MemberOf(b, a) is not null && ManagerKit.MemberOf(a, b) is not null
+            );
+        });
 
     [Fact]
-    public async Task NodeWithoutACluster_WaitsForCalls_AndCreatesOneClusterAfterAnother()
-    {
-        ManagerPlace place = _kit.Place("a");
-        SwarmNode node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
-        Assert.Equal((SwarmNodeState.NoCluster, ""), (node.Status.State, node.ClusterId));
-
-        var clusters = new HashSet<string>();
-        for (int i = 0; i < 3; i++)
+    public Task NodeWithoutACluster_WaitsForCalls_AndCreatesOneClusterAfterAnother() =>
+        _kit.RunAsync(async () =>
         {
-            await node.CreateClusterAsync(Cancellation);
-            Assert.True(clusters.Add(node.ClusterId));
-            Assert.Single(await node.Client.Nodes.ListAsync(cancellationToken: Cancellation));
-            await Assert.ThrowsAsync<SwarmException>(() => node.CreateClusterAsync(Cancellation));
-            await node.LeaveAsync(force: true, Cancellation);
-        }
+            ManagerPlace place = _kit.Place("a");
+            SwarmNode node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
+            Assert.Equal((SwarmNodeState.NoCluster, ""), (node.Status.State, node.ClusterId));
 
-        Assert.Empty(place.Left);
-    }
+            var clusters = new HashSet<string>();
+            for (int i = 0; i < 3; i++)
+            {
+                await node.CreateClusterAsync(Cancellation);
+                Assert.True(clusters.Add(node.ClusterId));
+                Assert.Single(await node.Client.Nodes.ListAsync(cancellationToken: Cancellation));
+                await Assert.ThrowsAsync<SwarmException>(() => node.CreateClusterAsync(Cancellation));
+                await node.LeaveAsync(force: true, Cancellation);
+            }
+
+            Assert.Empty(place.Left);
+        });
 
     // The next cluster does not know the containers of the previous one.
     [Fact]
-    public async Task Leave_RemovesTheWorkOfAllTasks_EvenIfAnExecutorFails()
-    {
-        var executors = new WorkRemover[] { new("first"), new("second") };
-        _kit.MoreExecutors.AddRange(executors);
-        SwarmNode node = await _kit.StartAsync(_kit.Place("a"), o => o.IsClusterOptional = true);
-        await node.CreateClusterAsync(Cancellation);
-        await _kit.WaitUntilAsync("the first assignments", () => executors.All(static e => e.Removals == 1));
-        executors[0].Error = new SwarmException(SwarmErrorCode.Internal, "broken");
+    public Task Leave_RemovesTheWorkOfAllTasks_EvenIfAnExecutorFails() =>
+        _kit.RunAsync(async () =>
+        {
+            var executors = new WorkRemover[] { new("first"), new("second") };
+            _kit.MoreExecutors.AddRange(executors);
+            SwarmNode node = await _kit.StartAsync(_kit.Place("a"), o => o.IsClusterOptional = true);
+            await node.CreateClusterAsync(Cancellation);
+            await _kit.WaitUntilAsync("the first assignments", () => executors.All(static e => e.Removals == 1));
+            executors[0].Error = new SwarmException(SwarmErrorCode.Internal, "broken");
 
-        await node.LeaveAsync(force: true, Cancellation);
+            await node.LeaveAsync(force: true, Cancellation);
 
-        Assert.All(executors, static e => Assert.Equal(2, e.Removals));
-        Assert.Equal(SwarmNodeState.NoCluster, node.Status.State);
-    }
-
-    [Fact]
-    public async Task JoinFails_TheNodeStaysWithoutACluster_AndTheNextAttemptSucceeds()
-    {
-        (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
-        SwarmNode a = await _kit.StartAsync(placeA);
-        SwarmNode b = await _kit.StartAsync(placeB, o => o.IsClusterOptional = true);
-        JoinToken other = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow).CreateToken();
-
-        await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(placeA.Address, other.Text, Cancellation));
-        Assert.Equal(SwarmNodeState.NoCluster, b.Status.State);
-        await b.JoinAsync(placeA.Address, Token(a, NodeRole.Worker), Cancellation);
-
-        Assert.Equal(SwarmNodeState.Worker, b.Status.State);
-    }
+            Assert.All(executors, static e => Assert.Equal(2, e.Removals));
+            Assert.Equal(SwarmNodeState.NoCluster, node.Status.State);
+        });
 
     [Fact]
-    public async Task LockedManager_StartsLocked_AndContinuesWithTheRightKeyOnly()
-    {
-        ManagerPlace place = _kit.Place("a");
-        SwarmNode node = await _kit.StartAsync(place, o => o.AutoLock = true);
-        string key = ClusterKeys.Find(node.Manager!.Writer.Committed.All<Cluster>().Single())!.Text;
-        await _kit.WaitUntilAsync("the keys are encrypted", () => IsLocked(place));
-        await node.DisposeAsync();
+    public Task JoinFails_TheNodeStaysWithoutACluster_AndTheNextAttemptSucceeds() =>
+        _kit.RunAsync(async () =>
+        {
+            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            SwarmNode a = await _kit.StartAsync(placeA);
+            SwarmNode b = await _kit.StartAsync(placeB, o => o.IsClusterOptional = true);
+            JoinToken other = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, _kit.Time.GetUtcNow()).CreateToken();
 
-        node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
-        Assert.Equal(SwarmNodeState.Locked, node.Status.State);
-        Assert.Contains("locked", node.Status.StateReason, StringComparison.Ordinal);
-        string wrong = UnlockKey.Create(OperatingSystemCertificateIssuer.Instance).Text;
-        await Assert.ThrowsAsync<SwarmException>(() => node.UnlockAsync(wrong, Cancellation));
-        Assert.Equal(SwarmNodeState.Locked, node.Status.State);
+            await Assert.ThrowsAsync<SwarmException>(() => b.JoinAsync(placeA.Address, other.Text, Cancellation));
+            Assert.Equal(SwarmNodeState.NoCluster, b.Status.State);
+            await b.JoinAsync(placeA.Address, Token(a, NodeRole.Worker), Cancellation);
 
-        await node.UnlockAsync(key, Cancellation);
+            Assert.Equal(SwarmNodeState.Worker, b.Status.State);
+        });
 
-        Assert.Equal((SwarmNodeState.Manager, ""), (node.Status.State, node.Status.StateReason));
-        await _kit.WaitUntilAsync("it leads", () => node.Status.HasLeader);
-    }
+    [Fact]
+    public Task LockedManager_StartsLocked_AndContinuesWithTheRightKeyOnly() =>
+        _kit.RunAsync(async () =>
+        {
+            ManagerPlace place = _kit.Place("a");
+            SwarmNode node = await _kit.StartAsync(place, o => o.AutoLock = true);
+            string key = ClusterKeys.Find(node.Manager!.Writer.Committed.All<Cluster>().Single())!.Text;
+            await _kit.WaitUntilAsync("the keys are encrypted", () => IsLocked(place));
+            await node.DisposeAsync();
+
+            node = await _kit.StartAsync(place, o => o.IsClusterOptional = true);
+            Assert.Equal(SwarmNodeState.Locked, node.Status.State);
+            Assert.Contains("locked", node.Status.StateReason, StringComparison.Ordinal);
+            string wrong = UnlockKey.Create(OperatingSystemCertificateIssuer.Instance).Text;
+            await Assert.ThrowsAsync<SwarmException>(() => node.UnlockAsync(wrong, Cancellation));
+            Assert.Equal(SwarmNodeState.Locked, node.Status.State);
+
+            await node.UnlockAsync(key, Cancellation);
+
+            Assert.Equal((SwarmNodeState.Manager, ""), (node.Status.State, node.Status.StateReason));
+            await _kit.WaitUntilAsync("it leads", () => node.Status.HasLeader);
+        });
 
     private static string Token(SwarmNode manager, NodeRole role)
     {

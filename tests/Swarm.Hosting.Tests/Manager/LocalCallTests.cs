@@ -22,98 +22,109 @@ public sealed class LocalCallTests : IAsyncDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task DirectRequestAndResponses_OnLeaderOrFollower_AreNotSerialized(int index)
-    {
-        SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
-        var watch = new Method<WatchRequest, WatchMessage>(
-            MethodType.ServerStreaming,
-            Watch.Descriptor.FullName,
-            "Watch",
-            Marshallers.Create(r => r.ToByteArray(), WatchRequest.Parser.ParseFrom),
-            Counted(WatchMessage.Parser)
-        );
-        var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
-        var configs = new WatchRequest { Entries = { entry } };
-        using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(watch, null, Options, configs);
-        Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
+    public Task DirectRequestAndResponses_OnLeaderOrFollower_AreNotSerialized(int index) =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
+            var watch = new Method<WatchRequest, WatchMessage>(
+                MethodType.ServerStreaming,
+                Watch.Descriptor.FullName,
+                "Watch",
+                Marshallers.Create(r => r.ToByteArray(), WatchRequest.Parser.ParseFrom),
+                Counted(WatchMessage.Parser)
+            );
+            var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
+            var configs = new WatchRequest { Entries = { entry } };
+            using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(
+                watch,
+                null,
+                Options,
+                configs
+            );
+            Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
 
-        CreateConfigResponse response = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
+            CreateConfigResponse response = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
 
-        Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
-        Assert.Equal(response.Config.Id, Assert.Single(events.ResponseStream.Current.Events).Object.Config.Id);
-        Assert.Equal(0, _conversions);
-    }
+            Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
+            Assert.Equal(response.Config.Id, Assert.Single(events.ResponseStream.Current.Events).Object.Config.Id);
+            Assert.Equal(0, _conversions);
+        });
 
     [Fact]
-    public async Task Request_ChangedWhileTheCallRuns_DoesNotChangeTheStore()
-    {
-        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
-        CreateConfigRequest request = Request(1);
-        ConfigSpec sent = request.Spec.Clone();
-        Task<CreateConfigResponse> call = CreateAsync(node, request, CreateConfigResponse.Parser);
+    public Task Request_ChangedWhileTheCallRuns_DoesNotChangeTheStore() =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            CreateConfigRequest request = Request(1);
+            ConfigSpec sent = request.Spec.Clone();
+            Task<CreateConfigResponse> call = CreateAsync(node, request, CreateConfigResponse.Parser);
 
-        request.Spec.Annotations.Labels["changed"] = "early";
-        await call;
-        request.Spec.Annotations.Labels["changed"] = "late";
+            request.Spec.Annotations.Labels["changed"] = "early";
+            await call;
+            request.Spec.Annotations.Labels["changed"] = "late";
 
-        Assert.Equal(sent, Stored(node).Spec);
-    }
+            Assert.Equal(sent, Stored(node).Spec);
+        });
 
     // The other managers parse the bytes of the log. The leader must have the same object.
     [Fact]
-    public async Task RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed()
-    {
-        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
-        byte[] buffer = [1, 2, 3];
-        CreateConfigRequest request = Request(1);
-        request.Spec.Data = UnsafeByteOperations.UnsafeWrap(buffer);
-        request.Spec.Annotations.Labels["cut"] = "a\uD83D";
-        ConfigSpec parsed = ConfigSpec.Parser.ParseFrom(request.Spec.ToByteArray());
+    public Task RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed() =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            byte[] buffer = [1, 2, 3];
+            CreateConfigRequest request = Request(1);
+            request.Spec.Data = UnsafeByteOperations.UnsafeWrap(buffer);
+            request.Spec.Annotations.Labels["cut"] = "a\uD83D";
+            ConfigSpec parsed = ConfigSpec.Parser.ParseFrom(request.Spec.ToByteArray());
 
-        await new Control.ControlClient(node.Client.Invoker).CreateConfigAsync(request, Options);
-        Array.Clear(buffer);
+            await new Control.ControlClient(node.Client.Invoker).CreateConfigAsync(request, Options);
+            Array.Clear(buffer);
 
-        Assert.Equal(parsed, Stored(node).Spec);
-    }
-
-    [Fact]
-    public async Task Response_ChangedByTheCaller_DoesNotChangeTheStore()
-    {
-        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
-        CreateConfigResponse created = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
-        ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(
-            new ListConfigsRequest(),
-            Options
-        );
-
-        created.Config.Spec.Annotations.Labels["created"] = "changed";
-        listed.Configs[0].Spec.Annotations.Labels["listed"] = "changed";
-
-        Assert.Equal(Request(1).Spec, Stored(node).Spec);
-    }
+            Assert.Equal(parsed, Stored(node).Spec);
+        });
 
     [Fact]
-    public async Task Request_AboveTheSizeLimit_IsRejectedWithItsSizeInBytes()
-    {
-        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
-        CreateConfigRequest request = Request(SwarmDefaults.MaxMessageSize);
+    public Task Response_ChangedByTheCaller_DoesNotChangeTheStore() =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            CreateConfigResponse created = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
+            ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(
+                new ListConfigsRequest(),
+                Options
+            );
 
-        RpcException e = await Assert.ThrowsAsync<RpcException>(() => CreateAsync(node, request, CreateConfigResponse.Parser));
+            created.Config.Spec.Annotations.Labels["created"] = "changed";
+            listed.Configs[0].Spec.Annotations.Labels["listed"] = "changed";
 
-        string text = $"the message has {request.ToByteArray().Length} bytes, but the limit is {SwarmDefaults.MaxMessageSize}";
-        Assert.Equal((StatusCode.ResourceExhausted, text), (e.StatusCode, e.Status.Detail));
-    }
+            Assert.Equal(Request(1).Spec, Stored(node).Spec);
+        });
 
     [Fact]
-    public async Task Response_ReadAsAnotherTypeWithTheSameFields_IsConverted()
-    {
-        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+    public Task Request_AboveTheSizeLimit_IsRejectedWithItsSizeInBytes() =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+            CreateConfigRequest request = Request(SwarmDefaults.MaxMessageSize);
 
-        GetConfigResponse response = await CreateAsync(node, Request(1), GetConfigResponse.Parser);
+            RpcException e = await Assert.ThrowsAsync<RpcException>(() => CreateAsync(node, request, CreateConfigResponse.Parser));
 
-        Assert.Equal(Stored(node).Id, response.Config.Id);
-        Assert.Equal(1, _conversions);
-    }
+            string text = $"the message has {request.ToByteArray().Length} bytes, but the limit is {SwarmDefaults.MaxMessageSize}";
+            Assert.Equal((StatusCode.ResourceExhausted, text), (e.StatusCode, e.Status.Detail));
+        });
+
+    [Fact]
+    public Task Response_ReadAsAnotherTypeWithTheSameFields_IsConverted() =>
+        _kit.RunAsync(async () =>
+        {
+            SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+
+            GetConfigResponse response = await CreateAsync(node, Request(1), GetConfigResponse.Parser);
+
+            Assert.Equal(Stored(node).Id, response.Config.Id);
+            Assert.Equal(1, _conversions);
+        });
 
     private static CreateConfigRequest Request(int size) =>
         new()

@@ -14,45 +14,46 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _kit.DisposeAsync();
 
     [Fact]
-    public async Task Joining_ResponsesAreLost_ContinuesAsTheSameMemberAtTheNextStart()
-    {
-        (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
-        SwarmNode a = await _kit.StartAsync(placeA);
-        placeB.Transport = static transport => new LossyTransport(transport, static request => request is JoinRequest);
-        string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
-        var clock = new ClockWithEarlyLimit(TestLimits.Hang);
-        placeB.Time = clock;
-        SwarmNode first = _kit.Node(placeB, o => (o.JoinAddress, o.JoinToken, o.StartTimeout) = (placeA.Address, token, TestLimits.Hang));
-        Task start = first.StartAsync(TestContext.Current.CancellationToken);
-        await _kit.WaitUntilAsync("a has added b", () => ManagerKit.MemberOf(first, a) is not null);
-        ulong member = ManagerKit.MemberOf(first, a)!.RaftId;
-        clock.EndLimit();
-        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => start);
-        Assert.Equal(SwarmErrorCode.DeadlineExceeded, e.Code);
-        await first.DisposeAsync();
-        placeB.Transport = static transport => transport;
+    public Task Joining_ResponsesAreLost_ContinuesAsTheSameMemberAtTheNextStart() =>
+        _kit.RunAsync(async () =>
+        {
+            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            SwarmNode a = await _kit.StartAsync(placeA);
+            placeB.Transport = static transport => new LossyTransport(transport, static request => request is JoinRequest);
+            string token = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
+            SwarmNode first = _kit.Node(placeB, o =>
+                (o.JoinAddress, o.JoinToken, o.StartTimeout) = (placeA.Address, token, TimeSpan.FromSeconds(30))
+            );
+            Task start = first.StartAsync(TestContext.Current.CancellationToken);
+            await _kit.WaitUntilAsync("a has added b", () => ManagerKit.MemberOf(first, a) is not null);
+            ulong member = ManagerKit.MemberOf(first, a)!.RaftId;
+            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => start);
+            Assert.Equal(SwarmErrorCode.DeadlineExceeded, e.Code);
+            await first.DisposeAsync();
+            placeB.Transport = static transport => transport;
 
-        SwarmNode b = await _kit.StartAsync(placeB);
+            SwarmNode b = await _kit.StartAsync(placeB);
 
-        Assert.Equal(first.NodeId, b.NodeId);
-        await _kit.WaitUntilAsync("both know each other", () => b.Manager!.ManagerStatuses.Members.Count == 2);
-        Assert.Equal(member, ManagerKit.MemberOf(b, a)!.RaftId);
-    }
+            Assert.Equal(first.NodeId, b.NodeId);
+            await _kit.WaitUntilAsync("both know each other", () => b.Manager!.ManagerStatuses.Members.Count == 2);
+            Assert.Equal(member, ManagerKit.MemberOf(b, a)!.RaftId);
+        });
 
     [Fact]
-    public async Task Joining_TheOtherManagerIsStillJoining_AsksAgain()
-    {
-        (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
-        SwarmNode a = await _kit.StartAsync(placeA);
-        int requests = 0;
-        placeB.Transport = transport => new LossyTransport(transport, request =>
-            request is GetUnlockKeyRequest && requests++ == 0
-                ? throw new RpcException(new Status(StatusCode.Unimplemented, "Service is unimplemented."))
-                : false
-        );
+    public Task Joining_TheOtherManagerIsStillJoining_AsksAgain() =>
+        _kit.RunAsync(async () =>
+        {
+            (ManagerPlace placeA, ManagerPlace placeB) = (_kit.Place("a"), _kit.Place("b"));
+            SwarmNode a = await _kit.StartAsync(placeA);
+            int requests = 0;
+            placeB.Transport = transport => new LossyTransport(transport, request =>
+                request is GetUnlockKeyRequest && requests++ == 0
+                    ? throw new RpcException(new Status(StatusCode.Unimplemented, "Service is unimplemented."))
+                    : false
+            );
 
-        await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager);
+            await _kit.JoinAsync(placeB, a, placeA, NodeRole.Manager);
 
-        Assert.Equal(2, requests);
-    }
+            Assert.Equal(2, requests);
+        });
 }

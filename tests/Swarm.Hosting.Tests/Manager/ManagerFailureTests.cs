@@ -15,55 +15,61 @@ public sealed class ManagerFailureTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _kit.DisposeAsync();
 
     [Fact]
-    public async Task DisksOfTwoOfThreeFull_SpaceFreed_ClusterAcceptsWritesAgain()
-    {
-        ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-        SwarmNode[] nodes = await _kit.StartAsync(places);
-        SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
-        SwarmNode[] full = [.. nodes.Where(n => n != leader)];
-        foreach (SwarmNode node in full)
+    public Task DisksOfTwoOfThreeFull_SpaceFreed_ClusterAcceptsWritesAgain() =>
+        _kit.RunAsync(async () =>
         {
-            places[Array.IndexOf(nodes, node)].Disk.Fault = static (operation, path, _) =>
-                operation is DiskOperation.Write or DiskOperation.Flush && path.Contains("/raft/", StringComparison.Ordinal) ? NoSpace : 0;
-        }
+            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
+            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
+            SwarmNode[] full = [.. nodes.Where(n => n != leader)];
+            foreach (SwarmNode node in full)
+            {
+                places[Array.IndexOf(nodes, node)].Disk.Fault = static (operation, path, _) =>
+                    operation is DiskOperation.Write or DiskOperation.Flush && path.Contains("/raft/", StringComparison.Ordinal)
+                        ? NoSpace
+                        : 0;
+            }
 
-        Task write = LabelAsync(leader, "during");
-        await _kit.WaitUntilAsync("both manager parts have stopped", () => full.All(n => n.Manager is null));
-        Array.ForEach(places, static place => place.Disk.Fault = null);
+            Task write = LabelAsync(leader, "during");
+            await _kit.WaitUntilAsync("both manager parts have stopped", () => full.All(n => n.Manager is null));
+            Array.ForEach(places, static place => place.Disk.Fault = null);
 
-        await _kit.WaitUntilAsync("all managers work again", () =>
-            nodes.All(n => n.Status is { HasManager: true, HasLeader: true, ManagerProblem: "" })
-        );
-        await write.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
-        await LabelAsync(nodes[0], "after");
-        await _kit.WaitUntilAsync("all managers have the write", () => nodes.All(n => HasLabel(n, nodes[0], "after")));
-    }
+            await _kit.WaitUntilAsync("all managers work again", () =>
+                nodes.All(n => n.Status is { HasManager: true, HasLeader: true, ManagerProblem: "" })
+            );
+            await write.ContinueWith(static _ => { }, CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+            await LabelAsync(nodes[0], "after");
+            await _kit.WaitUntilAsync("all managers have the write", () => nodes.All(n => HasLabel(n, nodes[0], "after")));
+        });
 
     [Fact]
-    public async Task DiskLostTheEndOfTheLog_MessageNamesTheCommands_AndTheyHelp()
-    {
-        ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
-        SwarmNode[] nodes = await _kit.StartAsync(places);
-        SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
-        int damaged = Array.FindIndex(nodes, n => n != leader);
-        SimulatedDisk before = places[damaged].Disk.Copy(9);
-        await LabelAsync(leader, "lost");
-        await _kit.WaitUntilAsync("it has the entry", () => HasLabel(nodes[damaged], leader, "lost"));
-        await nodes[damaged].DisposeAsync();
-        places[damaged].Disk = before;
+    public Task DiskLostTheEndOfTheLog_MessageNamesTheCommands_AndTheyHelp() =>
+        _kit.RunAsync(async () =>
+        {
+            ManagerPlace[] places = [_kit.Place("a"), _kit.Place("b"), _kit.Place("c")];
+            SwarmNode[] nodes = await _kit.StartAsync(places);
+            SwarmNode leader = nodes.Single(n => n.Manager!.Writer.IsLeading);
+            int damaged = Array.FindIndex(nodes, n => n != leader);
+            SimulatedDisk before = places[damaged].Disk.Copy(9);
+            await LabelAsync(leader, "lost");
+            await _kit.WaitUntilAsync("it has the entry", () => HasLabel(nodes[damaged], leader, "lost"));
+            await nodes[damaged].DisposeAsync();
+            places[damaged].Disk = before;
 
-        SwarmNode node = await _kit.StartAsync(places[damaged]);
-        await _kit.WaitUntilAsync("it logs what to do", () => _kit.Lines.Any(l => l.StartsWith("Critical: ", StringComparison.Ordinal)));
+            SwarmNode node = await _kit.StartAsync(places[damaged]);
+            await _kit.WaitUntilAsync("it logs what to do", () =>
+                _kit.Lines.Any(l => l.StartsWith("Critical: ", StringComparison.Ordinal))
+            );
 
-        string line = Assert.Single(_kit.Lines, static l => l.StartsWith("Critical: ", StringComparison.Ordinal));
-        Assert.Contains($"swarmctl node demote {node.NodeId}", line, StringComparison.Ordinal);
-        Assert.Contains($"swarmctl node promote {node.NodeId}", line, StringComparison.Ordinal);
-        Assert.Contains($"swarmctl node demote {node.NodeId}", node.Status.ManagerProblem, StringComparison.Ordinal);
-        await ManagerKit.SetRoleAsync(leader, node, NodeRole.Worker);
-        await _kit.WaitUntilAsync("it is a worker", () => node.Role == NodeRole.Worker && places[damaged].Left.Count == 0);
-        await ManagerKit.SetRoleAsync(leader, node, NodeRole.Manager);
-        await _kit.WaitUntilAsync("it has the entry again", () => node.Manager is not null && HasLabel(node, leader, "lost"));
-    }
+            string line = Assert.Single(_kit.Lines, static l => l.StartsWith("Critical: ", StringComparison.Ordinal));
+            Assert.Contains($"swarmctl node demote {node.NodeId}", line, StringComparison.Ordinal);
+            Assert.Contains($"swarmctl node promote {node.NodeId}", line, StringComparison.Ordinal);
+            Assert.Contains($"swarmctl node demote {node.NodeId}", node.Status.ManagerProblem, StringComparison.Ordinal);
+            await ManagerKit.SetRoleAsync(leader, node, NodeRole.Worker);
+            await _kit.WaitUntilAsync("it is a worker", () => node.Role == NodeRole.Worker && places[damaged].Left.Count == 0);
+            await ManagerKit.SetRoleAsync(leader, node, NodeRole.Manager);
+            await _kit.WaitUntilAsync("it has the entry again", () => node.Manager is not null && HasLabel(node, leader, "lost"));
+        });
 
     private static Task LabelAsync(SwarmNode node, string label) =>
         node.Client.Nodes.UpdateAsync(node.NodeId, s => s.Annotations.Labels[label] = "yes", TestContext.Current.CancellationToken);

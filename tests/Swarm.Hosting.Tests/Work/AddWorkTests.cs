@@ -117,6 +117,7 @@ public sealed class AddWorkTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task AddWork_NodeBecomesAManagerLater_CreatesTheService() =>
         await _host.RunAsync(
             static node => node.UseInProcessExecutor(static _ => { }),

@@ -9,9 +9,9 @@ namespace Swarm.Orchestration.Tests;
 public sealed class CostTests
 {
     private const int Few = 1_000;
-    private const int Many = 20_000;
+    private static readonly int Many = TestSeeds.Size(fast: 5_000, all: 20_000);
 
-    // Higher trees need a little more for each task. Quadratic costs would be up to 20 times higher for each task.
+    // Higher trees need a little more for each task. Quadratic costs would be 5 to 20 times higher for each task.
     private const int MaxGrowth = 2;
 
     // The other limits are about 1.5 times the measured costs.
@@ -105,7 +105,7 @@ public sealed class CostTests
 
     [Theory]
     [InlineData(Few)]
-    [InlineData(Many)]
+    [InlineData(20_000)]
     public void UpdateOfOneObject_WithManyTasks_AllocatesLittle(int tasks)
     {
         using var world = new CostWorld(countReads: false);

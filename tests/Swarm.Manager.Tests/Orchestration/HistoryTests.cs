@@ -30,7 +30,7 @@ public sealed class HistoryTests
     [Fact]
     public async Task Controllers_SmallTurnsAndEntries_GiveTheSame()
     {
-        for (ulong seed = 1; seed <= 30; seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 8, all: 30))
         {
             await using var world = new World(
                 writer: new StoreWriterOptions
@@ -50,7 +50,7 @@ public sealed class HistoryTests
     public async Task Controllers_LogThatLosesEntriesAndLeadership_GiveTheSame()
     {
         int lost = 0;
-        for (ulong seed = 1; seed <= 30; seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 8, all: 30))
         {
             await using var world = new World(faults: seed);
             Play(world, seed, checkCounts: false);

@@ -10,7 +10,7 @@ namespace Swarm.Raft.Tests.Storage;
 /// </summary>
 public sealed class CrashTests
 {
-    private static readonly int Histories = TestSeeds.Size(fast: 400, all: 2500);
+    private static readonly int Histories = TestSeeds.Size(fast: 250, all: 2500);
 
     [Fact]
     public void Histories_WithCrashesAndFaults_LoseNothingThatWasDurable()

@@ -6,6 +6,7 @@ using System.Text;
 namespace Swarm.Raft.Tests.Transport;
 
 /// <summary>Tests the transport with real members and sockets on loopback.</summary>
+[Level(TestLevel.Long)]
 public sealed class TcpRaftTransportTests
 {
     [Fact]
@@ -154,6 +155,7 @@ public sealed class TcpRaftTransportTests
     }
 
     [Theory]
+    [Level(TestLevel.Fast)]
     [InlineData("Group", "", "127.0.0.1:1", null)]
     [InlineData("Listen", "g", "127.0.0.1", null)]
     [InlineData("Address", "g", "0.0.0.0:1", null)]

@@ -10,6 +10,7 @@ public sealed class MonitoredTcpStreamTests
     private const int Size = 16 * 1024 * 1024;
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Write_PeerDoesNotReadForLongerThanTheTimeout_ContinuesWhenItReads()
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;

@@ -36,7 +36,7 @@ public sealed class ScoreTests
                         );
                     }
                 },
-                iter: 1000
+                iter: TestSeeds.Size(fast: 400, all: 1000)
             );
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class ScoreTests
                     Assert.Equal(failure is null, group.TrueForAll(t => set.ContainsTask(t.Id)));
                     Assert.True(failure is null || FindBest(set, group[^1]) is null);
                 },
-                iter: 1000
+                iter: TestSeeds.Size(fast: 400, all: 1000)
             );
 
     [Fact]

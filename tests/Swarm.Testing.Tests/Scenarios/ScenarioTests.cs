@@ -14,7 +14,7 @@ public sealed class ScenarioTests
     {
         var results = new List<ClusterScenarioResult>();
         TestSeeds
-            .Of(fast: 5, all: SeedCount)
+            .Of(fast: 3, all: SeedCount)
             .ForEach(seed =>
             {
                 ClusterScenarioResult result = new ClusterScenario(new ClusterScenarioOptions { Seed = seed }).Run();

@@ -417,6 +417,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
     public async Task Connection_ToATaskIsIdle_IsClosed()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

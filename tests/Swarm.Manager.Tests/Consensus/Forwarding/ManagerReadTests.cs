@@ -85,25 +85,25 @@ public sealed class ManagerReadTests
         Assert.Equal(StatusCode.Unavailable, ForwardingWorld.ResultOf(stale).StatusCode);
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    public void Reads_ThroughAnyManager_SeeEveryAcknowledgedWrite_NoWriteIsMadeTwice(ulong from)
+    [Fact]
+    public void Reads_ThroughAnyManager_SeeEveryAcknowledgedWrite_NoWriteIsMadeTwice()
     {
         long writes = 0,
             reads = 0;
-        for (ulong seed = from * 100; seed < (from * 100) + 10; seed++)
+        ulong[] seeds = TestSeeds.Of(fast: 10, all: 40);
+        seeds.ForEach(seed =>
         {
             var history = new ReadHistory(seed);
             history.Run(rounds: 6);
             Assert.Empty(history.Violations);
             writes += history.Acknowledged.Count;
             reads += history.Answered;
-        }
+        });
 
-        Assert.True(writes > 400 && reads > 400, $"There were too few operations: {writes} writes, {reads} reads.");
+        Assert.True(
+            TestSeeds.AreChosen || (writes > 40 * seeds.Length && reads > 40 * seeds.Length),
+            $"There were too few operations: {writes} writes, {reads} reads."
+        );
     }
 
     [Fact]

@@ -9,7 +9,7 @@ namespace Swarm.Orchestration.Tests.Allocation;
 public sealed class AllocationCostTests
 {
     private const int Few = 1_000;
-    private const int Many = 20_000;
+    private static readonly int Many = TestSeeds.Size(fast: 5_000, all: 20_000);
 
     [Fact]
     public void NewTask_WithANetwork_NeedsAsManyReadsAndBytesAmongManyTasks()

@@ -29,7 +29,7 @@ public sealed class AllocationHistoryTests
     [Fact]
     public async Task Allocator_SmallTurnsAndEntries_DoesTheSame()
     {
-        for (ulong seed = 1; seed <= 20; seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 5, all: 20))
         {
             await using var world = new World(
                 writer: new StoreWriterOptions
@@ -52,7 +52,7 @@ public sealed class AllocationHistoryTests
     public async Task Allocator_LogThatLosesEntriesAndLeadership_DoesTheSame()
     {
         int lost = 0;
-        for (ulong seed = 1; seed <= 30; seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 8, all: 30))
         {
             await using var world = new World(faults: seed);
             Play(world, seed, changesLeader: false); // The log does it.

@@ -44,7 +44,7 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
     public void RandomHistories_AllComeToTheSameMembersAndStates(int members, int swarmKit)
     {
         var reports = new List<RaftSimulationReport>();
-        for (ulong seed = 1; seed <= 30; seed++)
+        foreach (ulong seed in TestSeeds.Of(fast: 10, all: 30))
         {
             try
             {
