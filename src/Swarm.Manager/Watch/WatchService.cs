@@ -51,7 +51,13 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     }
 
     /// <summary>Starts to record changes.</summary>
-    public void Start() => _following = _mailbox.RunAsync(FollowAsync);
+    public void Start()
+    {
+        // The history begins here. On a busy machine, the mailbox can run much later, and a watch could not resume from before that time.
+        FeedReader feed = _writer.Feed.Subscribe();
+        Record(feed);
+        _following = _mailbox.RunAsync(() => FollowAsync(feed));
+    }
 
     public override async Task Watch(WatchRequest request, IServerStreamWriter<WatchMessage> responseStream, ServerCallContext context)
     {
@@ -205,22 +211,30 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     private static SwarmException CreateAbortedError(string what) =>
         new(SwarmErrorCode.Aborted, what + ". Read the objects again, then start a new watch without resume_from");
 
-    private async Task FollowAsync()
+    private async Task FollowAsync(FeedReader feed)
     {
         try
         {
-            using FeedReader feed = _writer.Feed.Subscribe();
             while (await feed.WaitAsync(_stopping.Token))
             {
-                while (feed.TryRead(out FeedItem? item))
-                {
-                    _history.Add(item);
-                }
+                Record(feed);
             }
         }
         catch (OperationCanceledException)
         {
             // The manager is stopping.
+        }
+        finally
+        {
+            feed.Dispose();
+        }
+    }
+
+    private void Record(FeedReader feed)
+    {
+        while (feed.TryRead(out FeedItem? item))
+        {
+            _history.Add(item);
         }
     }
 }

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.ControlApi;
+using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
 using static Swarm.Api.WatchActionKind;
 
@@ -123,6 +124,29 @@ public sealed class WatchServiceTests : IAsyncDisposable
         Assert.Contains("Read the objects again", error.Message, StringComparison.Ordinal);
         await after.WaitUntilAsync(_log.Last);
         Assert.Equal("c", Assert.Single(after.Messages[^1].Events).Object.Config.Id);
+    }
+
+    [Fact]
+    public async Task Watch_ResumedBeforeTheMailboxOfTheServiceRanOnce_GetsTheMissedChanges()
+    {
+        _caller.CancelAfter(TestLimits.Hang);
+        var busy = new ManualMailbox(TimeProvider.System);
+        _writer = new StoreWriter(new StoreWriterOptions(), _log, [], new ThreadPoolMailbox("store", TimeProvider.System), seed: 1);
+        var service = new WatchService(_writer, busy);
+        service.Start();
+        _writer.Start();
+        _log.Commit(Create(Config("a", "x")));
+        using (FeedReader feed = _writer.Feed.Subscribe())
+        {
+            await Eventually.TrueAsync(() => feed.TryRead(out FeedItem? item) && item.Index == _log.Last);
+        }
+
+        busy.Pump();
+        var stream = new WatchStream();
+        Task call = service.Watch(new WatchRequest { ResumeFrom = new ObjectVersion() }, stream, new TestCallContext(_caller.Token));
+        await await Task.WhenAny(stream.WaitUntilAsync(_log.Last), call);
+
+        Assert.Equal("a", Assert.Single(stream.Messages[^1].Events).Object.Config.Id);
     }
 
     [Fact]
