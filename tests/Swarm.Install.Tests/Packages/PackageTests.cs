@@ -61,8 +61,16 @@ public sealed partial class PackageTests(PackedPackages packages)
     public async Task SourceLink_UsesRepositoryUrl()
     {
         string artifacts = Path.Combine(packages.Home, "source-link");
-        Directory.CreateDirectory(Path.Combine(artifacts, "obj", "Swarm.Unix", "debug"));
-        (await RunAsync("msbuild", Project("Swarm.Unix"), "-t:GenerateSourceLinkFile", $"-p:ArtifactsPath={artifacts}")).Succeeded();
+        Directory.CreateDirectory(Path.Combine(artifacts, "obj", "Swarm.Unix", "release"));
+        (
+            await RunAsync(
+                "msbuild",
+                Project("Swarm.Unix"),
+                "-t:GenerateSourceLinkFile",
+                "-p:Configuration=Release",
+                $"-p:ArtifactsPath={artifacts}"
+            )
+        ).Succeeded();
 
         string map = File.ReadAllText(Assert.Single(Directory.GetFiles(artifacts, "*.sourcelink.json", SearchOption.AllDirectories)));
         Assert.Matches("https://raw.githubusercontent.com/example/swarm/[0-9a-f]{40}/", map);
