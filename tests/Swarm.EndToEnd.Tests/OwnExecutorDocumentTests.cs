@@ -37,6 +37,7 @@ public sealed class OwnExecutorDocumentTests : IDisposable
     }
 
     [Theory]
+    [Level(TestLevel.Fast)]
     [InlineData("FolderExecutor.cs")]
     [InlineData("FolderTaskController.cs")]
     public async Task Document_ContainsTheCodeOfTheSample(string file)

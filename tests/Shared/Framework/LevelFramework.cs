@@ -42,20 +42,24 @@ public sealed class LevelFramework : XunitTestFramework
             {
                 var test = (XunitTestCase)found;
                 test.Traits[Trait] = [level.ToString()];
-                return discoveryCallback(lack is null ? test : Skip(test, lack));
+                if (lack is not null)
+                {
+                    Set(test, nameof(test.SkipReason), lack);
+                }
+
+                // A hanging test must fail with its name. The other levels, and many chosen seeds, need as long as they need.
+                if (!IsLevelNamed && !TestSeeds.AreChosen)
+                {
+                    Set(test, nameof(test.Timeout), (int)(2 * TestLimits.Hang.TotalMilliseconds));
+                }
+
+                return discoveryCallback(test);
             });
         }
 
-        private static XunitTestCase Skip(XunitTestCase test, string reason) =>
-            new(
-                test.TestMethod,
-                test.TestCaseDisplayName,
-                test.UniqueID,
-                test.Explicit,
-                skipReason: reason,
-                traits: test.Traits,
-                testMethodArguments: test.TestMethodArguments
-            );
+        // xunit lets only its own kinds of test cases set these properties.
+        private static void Set(XunitTestCase test, string property, object value) =>
+            typeof(XunitTestCase).GetProperty(property)!.SetValue(test, value);
 
         private static IEnumerable<T> AttributesOf<T>(IXunitTestMethod test)
             where T : Attribute =>
