@@ -277,6 +277,22 @@ public sealed class ClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Overview_ShowsTheCertificatesByTheirEnd_AndTheNextRunOfAJob()
+    {
+        await _cluster.Client.Clients.CreateAsync("alice");
+        ServiceSpec spec = ServiceBuilder.ReplicatedJob("report").Work("report").Schedule("0 0 29 2 *");
+        string job = (await _cluster.Client.Services.CreateAsync(spec)).Id;
+
+        Overview overview = (await App.GetAsync("api/overview")).Json.Deserialize(DashboardJson.Default.Overview)!;
+
+        Assert.Equal(["client", "node", "root"], overview.Certificates.Select(static c => c.Kind).Order());
+        Assert.Equal(overview.Certificates.OrderBy(static c => c.ExpiresAt), overview.Certificates);
+        Assert.All(overview.Certificates, c => Assert.True(c.ExpiresAt > overview.Now));
+        NextRun next = Assert.Single(overview.Jobs);
+        Assert.Equal((job, 2, 29), (next.Service, next.At.Month, next.At.Day));
+    }
+
+    [Fact]
     public async Task Logs_OfARemovedService_End()
     {
         string id = await _cluster.RunAsync("ended", 1);

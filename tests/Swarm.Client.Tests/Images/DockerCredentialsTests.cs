@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.Versioning;
 using Swarm.Core;
 using Swarm.Specs;
 
@@ -48,6 +49,32 @@ public sealed class DockerCredentialsTests : IDisposable
         );
 
         Assert.Contains(Path.Combine(_folder, "config.json"), e.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [Level(TestLevel.Long)]
+    [SupportedOSPlatform("linux")]
+    [InlineData("""echo "{\"Username\":\"me\",\"Secret\":\"$1 $(cat)\"}" """, "me", "get example.com", "")]
+    [InlineData("""cat >/dev/null; echo '{"Username":"<token>","Secret":"abc"}'""", "", "", "abc")]
+    [InlineData("cat >/dev/null; exit 1", "file", "secret", "")]
+    public async Task Find_WithAHelper_UsesItsResponse_OrTheFileIfItHasNone(string script, string user, string password, string token)
+    {
+        string helper = Path.Combine(_folder, "docker-credential-test");
+        await File.WriteAllTextAsync(helper, $"#!/bin/sh\n{script}\n");
+        File.SetUnixFileMode(helper, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Write($$"""{"credsStore":"test","auths":{"example.com":{"auth":"{{Auth("file")}}"} } }""");
+        string? path = Environment.GetEnvironmentVariable("PATH");
+        Environment.SetEnvironmentVariable("PATH", $"{path}:{_folder}");
+        try
+        {
+            RegistryCredentials? found = await DockerCredentials.FindAsync("example.com/app", _folder);
+
+            Assert.Equal((user, password, token), (found!.Username, found.Password, found.IdentityToken));
+        }
+        finally
+        {
+            Environment.SetEnvironmentVariable("PATH", path);
+        }
     }
 
     [Fact]

@@ -36,6 +36,7 @@ internal sealed class TestManager : IAsyncDisposable
         Issuer = new SimulatedCertificateIssuer(random);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);
         RootPem = ca.CertificatePem;
+        RootKey = ca.KeyPem;
         NodeCredentials credentials = ca.IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), Now);
         var source = new NodeCredentialsSource(credentials);
         var mailbox = new ThreadPoolMailbox("manager", TimeProvider.System);
@@ -72,6 +73,9 @@ internal sealed class TestManager : IAsyncDisposable
     public SimulatedCertificateIssuer Issuer { get; }
 
     public Google.Protobuf.ByteString RootPem { get; }
+
+    /// <summary>Gets the key of the root certificate.</summary>
+    public Google.Protobuf.ByteString RootKey { get; }
 
     public JumpingTime Time { get; } = new(Now);
 

@@ -167,6 +167,32 @@ public sealed class StandaloneObjectTests
     }
 
     [Fact]
+    public async Task Image_OfOneEngine_IsInspectedThere()
+    {
+        await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 2);
+        app.Engines[1].Images["own"] = "sha256:2";
+
+        Assert.Equal("sha256:2", (await app.GetJsonAsync("/images/own/json")).GetText("Id"));
+        Assert.Equal(404, (await app.SendAsync(HttpMethod.Get, "/images/nothing/json")).Status);
+    }
+
+    [Fact]
+    public async Task Save_SeveralImages_NeedsOneEngineWithAllOfThem()
+    {
+        await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 2);
+        app.Engines[0].Images["first"] = "sha256:2";
+        app.Engines[1].Images["second"] = "sha256:3";
+
+        (int status, string archive) = await app.SendAsync(HttpMethod.Get, "/images/get?names=busybox&names=second");
+        (int split, string error) = await app.SendAsync(HttpMethod.Get, "/images/get?names=first&names=second");
+
+        Assert.Equal((200, "busybox,second of node-2"), (status, archive));
+        Assert.Equal(400, split);
+        Assert.Contains("Save them one after the other", error, StringComparison.Ordinal);
+        Assert.Equal(404, (await app.SendAsync(HttpMethod.Get, "/images/get?names=nothing")).Status);
+    }
+
+    [Fact]
     public async Task Build_AlwaysUsesTheFirstEngine()
     {
         await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 2);

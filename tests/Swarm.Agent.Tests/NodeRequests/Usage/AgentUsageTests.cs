@@ -77,6 +77,24 @@ public sealed class AgentUsageTests
     }
 
     [Fact]
+    public void ScaledService_MeasuresUsage_ReportsCpusAndMemoryOfEachTask()
+    {
+        DateTimeOffset start = _world.Loop.Now;
+        _world.Executor.World["t1"].Measure = () => new TaskMeasurement((_world.Loop.Now - start) * 1.5, 4096);
+        _world.Executor.World["t2"].Measure = static () => null;
+        var service = new ScaledService { ServiceId = Samples.Task("t1").ServiceId, MeasuresUsage = true };
+
+        _manager.Requests!.Send(new NodeRequest { ScaledServices = new ScaledServices { Services = { service } } });
+        _world.Until(() => _manager.LoadReports.Count(static r => r.Services.Count > 0) == 2, "two reports with a load");
+
+        // The second task has no measurement. That is not the same as no load.
+        Assert.Equal(
+            [("t1", "cpu", 1.5), ("t1", "memory", 4096)],
+            Assert.Single(_manager.LoadReports[^1].Services).Values.Select(static v => (v.TaskId, v.Source, v.Value))
+        );
+    }
+
+    [Fact]
     public void MeasureUsage_StreamEnds_StopsAndConnectsAgain()
     {
         _world.Executor.World["t1"].Measure = static () => new TaskMeasurement(TimeSpan.Zero, 1);

@@ -117,6 +117,9 @@ internal static class FakeEngineRoutes
                 ? WriteAsync(http, new JsonObject { ["Id"] = id })
                 : FailAsync(http, 404, $"No such image: {Get(http, "name")}")
         );
+        routes.MapGet("/images/get", http =>
+            http.Response.WriteAsync($"{http.Request.Query["names"]} of {engine.Name}", http.RequestAborted)
+        );
         routes.MapGet("/images/{name}/get", http => http.Response.WriteAsync(Get(http, "name"), http.RequestAborted));
         routes.MapPost("/images/load", async http =>
         {
