@@ -13,6 +13,7 @@ public sealed class ActionTests(LargeCluster cluster)
     private const string Confirm = "dialog button[type=submit]";
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Scale_ShowsWhatWillHappen_ThenScales()
     {
         (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("scaled", 2).Image("shop/scaled:1"));

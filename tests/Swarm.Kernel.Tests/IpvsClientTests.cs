@@ -171,6 +171,7 @@ public sealed class IpvsClientTests : IDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public void Changes_OfWhatIsThere_AndRemoval()
     {
         var one = new IpvsDestination(IPAddress.Parse("10.9.0.11"), 8080);

@@ -38,6 +38,25 @@ public sealed class AgentTaskTests
         Assert.Contains("3", _manager.Session.Last("t1")!.Err, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Assignments_SecretIsRemoved_TheNodeForgetsIt()
+    {
+        var secret = new Secret { Id = "x" };
+        _manager.Assign(Samples.Put(Samples.Task("t1")), Samples.Put(secret));
+        _world.Start();
+        _world.UntilReported("t1", TaskState.Running);
+        AssignmentChange removal = Samples.Put(secret);
+        removal.Action = AssignmentChange.Types.AssignmentAction.Remove;
+        ClusterTask reader = Samples.Task("t2");
+        reader.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret });
+
+        _manager.Send(Samples.Incremental("1", "2", removal));
+        _manager.Send(Samples.Incremental("2", "3", Samples.Put(reader)));
+        _world.UntilReported("t2", TaskState.Running);
+
+        Assert.Null(_world.Executor.World["t2"].SecretSeen);
+    }
+
     // A new leader has no data of a secret driver before the driver has responded. Until then, it sends the task with the desired state
     // ASSIGNED.
     [Fact]

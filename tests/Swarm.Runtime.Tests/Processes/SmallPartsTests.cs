@@ -1,11 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process.Tests;
 
 public sealed class SmallPartsTests
 {
+    [Theory]
+    [InlineData(null, 10)]
+    [InlineData(3, 3)]
+    [InlineData(0, 0)]
+    public void Plan_StopGracePeriod_IsThatOfTheTaskOrOfTheOptions(int? ofTheTask, int seconds)
+    {
+        var spec = new ProcessSpec
+        {
+            Command = Environment.ProcessPath!,
+            StopGracePeriod = ofTheTask is { } own ? new() { Seconds = own } : null,
+        };
+        var task = new ClusterTask { Spec = new TaskSpec { Generic = ProcessExecutor.Pack(spec) } };
+        var options = new ProcessExecutorOptions { DefaultUser = Environment.UserName, StopGracePeriod = TimeSpan.FromSeconds(10) };
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), ProcessPlanner.Plan(task, options, own: null).StopGrace);
+    }
+
     [Theory]
     [InlineData("", 15)]
     [InlineData("SIGTERM", 15)]

@@ -33,6 +33,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
     public async Task Tasks_OnTwoNodes_ReachEachOther_TheirServiceAndTheOutside()
     {
         await StartNodesAsync();

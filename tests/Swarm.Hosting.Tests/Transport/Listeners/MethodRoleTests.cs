@@ -40,9 +40,11 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public Task Manager_MayCallAll() =>
         CheckAsync(With(_cluster.Issue("manager2", NodeRole.Manager)), a => a.HasFlag(AllowedCallers.Manager), "Manager|manager2|");
 
-    [Fact]
-    public Task RemovedNode_MayOnlyJoin() =>
-        CheckAsync(With(_cluster.Issue("removed", NodeRole.Manager)), a => a.HasFlag(AllowedCallers.Anyone), "None||", "was removed");
+    [Theory]
+    [InlineData(NodeRole.Manager)]
+    [InlineData(NodeRole.Worker)]
+    public Task RemovedNode_MayOnlyJoin(NodeRole role) =>
+        CheckAsync(With(_cluster.Issue("removed", role)), a => a.HasFlag(AllowedCallers.Anyone), "None||", "was removed");
 
     [Fact]
     public Task CertificateOfAnotherOrganization_MayOnlyJoin() =>
