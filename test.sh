@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Builds everything and runs the tests. The last line is 'N passed, N failed, N skipped'. The exit code is 0 if no test failed.
+# Builds everything and runs the tests. The last line is 'N passed, N failed, N skipped'. The exit code is 0 if tests passed, and none failed.
 # usage: ./test.sh [--smoke | --all] [--fail-skips] [NAME...]
 #
 #   (no level)      the fast level, as 'dotnet test' runs it, and the walkthrough with real processes. This needs no root
 #   --smoke         the fast level, then the smoke level: each real part once, such as a Docker Engine, a second kernel and a browser
 #   --all           the fast level with more and random seeds, the smoke level, then the long level. This takes hours
 #   --fail-skips    a test fails if this machine lacks something that it needs. Without this option, it is skipped
-#   NAME...         only the projects with NAME in their name, such as Store. If there is none, only the classes, such as Week
+#   NAME...         only the projects with NAME in their name, such as Store. If there is none, only the classes, such as Tree
 #
 # If you are root, the script installs what the level needs. The logs are in artifacts/test-logs.
 set -uo pipefail
@@ -24,7 +24,7 @@ for argument in "$@"; do
     *)
       compgen -G "tests/*$argument*/*.Tests.csproj" >/dev/null || grep -rqE "class \w*$argument" tests ||
         { echo "Error: no project and no class in tests/ has '$argument' in its name." >&2; exit 2; }
-      names+=("$argument")
+      [[ " ${names[*]} " == *" $argument "* ]] || names+=("$argument")
       ;;
   esac
 done
@@ -36,14 +36,23 @@ finish() {
   exit
 }
 
+fail() {
+  echo "Error: $*"
+  failed=$((failed + 1))
+}
+
+counted() { echo $((passed + failed + skipped)); }
+
 # run PART COMMAND...: runs tests, keeps their log, and adds their results.
 run() {
   local log=artifacts/test-logs/$1.log started=$SECONDS code good bad skip
-  attended "${@:2}" "${options[@]}" >"$log" 2>&1
+  # A background command ignores Ctrl-C, and so would the programs that the tests interrupt.
+  env --default-signal=INT,QUIT "${@:2}" "${options[@]}" >"$log" 2>&1 &
+  attended_wait $!
   code=$?
   read -r good bad skip < <(awk '/^  succeeded: /{g=$2} /^  failed: /{b=$2} /^  skipped: /{s=$2} END{print g+0, b+0, s+0}' "$log")
-  # A program that crashes reports no failed test.
-  [ "$code" -eq 0 ] || [ "$bad" -gt 0 ] || bad=1
+  # A program that crashes or ends early reports no failed test.
+  if [ "$bad" -eq 0 ] && { [ "$code" -ne 0 ] || ! grep -aq '^Test run summary' "$log"; }; then bad=1; fi
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
 
@@ -57,23 +66,32 @@ run() {
 
 # run_levels NAME: runs the projects or classes with this name. The empty name runs all.
 run_levels() {
-  local projects filter=() modules=() level project
+  local projects filter=() modules=() level project start before
+  start=$(counted)
   mapfile -t projects < <(compgen -G "tests/*$1*/*.Tests.csproj" | cut -d/ -f2 | sort)
   if [ ${#projects[@]} -eq 0 ]; then
     mapfile -t projects < <(compgen -G "tests/*/*.Tests.csproj" | cut -d/ -f2 | sort)
     filter=(--filter-class "*$1*")
   fi
 
-  for project in "${projects[@]}"; do modules+=("$project/release/$project.dll"); done
+  for project in "${projects[@]}"; do
+    modules+=("$project/release/$project.dll")
+    [ -e "artifacts/bin/${modules[-1]}" ] || fail "$project was not built. Add it to Swarm.sln."
+  done
   run "Fast${1:+-$1}" dotnet test --root-directory artifacts/bin --test-modules "$(IFS=';'; echo "${modules[*]}")" "${filter[@]}"
 
   for level in "${levels[@]}"; do
+    before=$(counted)
     for project in "${projects[@]}"; do
       local program=("artifacts/bin/$project/release/$project")
-      if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ]; then program=(eng/kernel-tests.sh --no-build); fi
+      if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ] && command -v linux.uml >/dev/null; then
+        program=(eng/kernel-tests.sh --no-build)
+      fi
       run "$level-$project" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
     done
+    [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the level $level has no tests."
   done
+  [ "$(counted)" -gt "$start" ] || fail "'$1' has no tests in the levels that ran. Add --smoke or --all."
 }
 
 if [ "${levels[1]:-}" = Long ]; then
@@ -84,13 +102,18 @@ fi
 # These settings make the start of a .NET program cheaper.
 export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
+if [ "$(id -u)" != 0 ] && [ -n "$(find artifacts -maxdepth 3 -user root -print -quit 2>/dev/null)" ]; then
+  fail "files in artifacts belong to root. Run: sudo chown -R $(id -un) artifacts"
+  finish
+fi
+
 # If an installation fails, it prints the reason, and the tests that need the program are skipped.
 if [ "$(id -u)" = 0 ]; then
   for level in "${levels[@]}"; do "need_for_${level,,}_tests"; done
 fi
 echo "Building."
 if ! need_dotnet || ! build_with_dotnet Swarm.sln "-p:Precompile=$precompile"; then
-  failed=1
+  fail "the build failed."
   finish
 fi
 
@@ -98,6 +121,7 @@ fi
 mkdir -p artifacts/test-logs
 for name in "${names[@]:-}"; do run_levels "$name"; done
 if [ ${#levels[@]} -eq 0 ] && [ ${#names[@]} -eq 0 ]; then
-  run Walkthrough artifacts/bin/Swarm.EndToEnd.Tests/release/Swarm.EndToEnd.Tests --filter-trait Level=Smoke --filter-class '*.WalkthroughTests'
+  run Walkthrough artifacts/bin/Swarm.EndToEnd.Tests/release/Swarm.EndToEnd.Tests --filter-trait Level=Smoke --filter-class '*.WalkthroughTests' \
+    --minimum-expected-tests 1
 fi
 finish

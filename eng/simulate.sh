@@ -18,7 +18,10 @@ cd "$(dirname "$0")/.."
 large_generation=(DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1)
 
 # seeds FIRST_SEED SEEDS: selects the seeds of a test. See tests/Shared/TestSeeds.cs.
-seeds() { export SWARM_SEEDS=$1-$(($1 + $2 - 1)); }
+seeds() {
+  [[ $1 =~ ^[0-9]+$ && $2 =~ ^[1-9][0-9]*$ ]] || { echo "Error: the first seed and the number of seeds must be numbers; see --help." >&2; exit 2; }
+  export SWARM_SEEDS=$1-$((10#$1 + $2 - 1))
+}
 
 simulate_cluster() { build_and_run samples/Simulate "${1:-1}" "${2:-500}" "${@:3}"; }
 

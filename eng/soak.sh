@@ -139,6 +139,7 @@ soak_tests() {
     runs=$1
     shift
   fi
+  [ "$runs" -gt 0 ] || { echo "Error: the number of runs must be at least 1." >&2; exit 2; }
   [ $# -gt 0 ] || set -- dotnet test
   mkdir -p artifacts
 

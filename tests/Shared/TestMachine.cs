@@ -51,11 +51,11 @@ internal static class TestMachine
 
     private static string? FindLack(string need)
     {
-        const string Install = "If you are root, ./test.sh installs it.";
+        const string Install = "As root, ./test.sh --smoke and --all install what eng/need.sh lists for their level.";
         switch (need)
         {
             case Root:
-                return MayCreateNamespaces() ? null : "This test needs root. In a container, it also needs the option --privileged.";
+                return MayCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
             case Ipvs:
                 return File.Exists("/proc/net/ip_vs") ? null : "This test needs a kernel with IPVS. Run it with eng/kernel-tests.sh.";
             case CurrentDocker:

@@ -30,13 +30,21 @@ public sealed class LevelFramework : XunitTestFramework
             Func<ITestCase, ValueTask<bool>> discoveryCallback
         )
         {
-            TestLevel level = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level ?? TestLevel.Fast;
+            TestLevel? named = AttributesOf<LevelAttribute>(testMethod).FirstOrDefault()?.Level;
+            string[] needs = [.. AttributesOf<NeedsAttribute>(testMethod).Reverse().SelectMany(static attribute => attribute.Needs)];
+            if (named is null && needs.Length > 0)
+            {
+                throw new InvalidOperationException(
+                    "A test of the fast level cannot have needs. Add [Level(TestLevel.Long)], or remove [Needs]."
+                );
+            }
+
+            TestLevel level = named ?? TestLevel.Fast;
             if (level != TestLevel.Fast && !IsLevelNamed)
             {
                 return ValueTask.FromResult(true);
             }
 
-            IEnumerable<string> needs = AttributesOf<NeedsAttribute>(testMethod).SelectMany(static attribute => attribute.Needs).Reverse();
             string? lack = level == TestLevel.Fast ? null : TestMachine.FindLack(needs);
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
             {
