@@ -84,7 +84,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
                 .Match(_page)
                 .Groups[1]
                 .Value.Replace("--global", $"--tool-path {Tools}", StringComparison.Ordinal)
-                .Replace("package Swarm.Aspire", $"package Swarm.Aspire --version {PackedPackages.Version}", StringComparison.Ordinal)
+                .Replace("Swarm.Aspire --prerelease", $"Swarm.Aspire --version {PackedPackages.Version}", StringComparison.Ordinal)
         );
 
         await RunAsync("aspire publish --non-interactive");
