@@ -84,7 +84,7 @@ internal static class ManagerTable
                 SwarmRoleNames.Manager
             );
             var control = new Control.ControlClient(connection.Invoker);
-            string[] ids = await ObjectsAsync(group, callers.Max(), 0);
+            string[] ids = await ObjectsAsync(group, Math.Max(callers.Max(), Load.WarmUpCallers), 0);
             Config[] objects = [.. ids.Select(id => group.Leader.Committed.Get<Config>(id)!)];
             string[] labels = [new('a', ObjectBytes), new('b', ObjectBytes)];
             async Task Update(int caller)
