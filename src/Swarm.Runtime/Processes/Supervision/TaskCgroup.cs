@@ -11,6 +11,9 @@ internal sealed class TaskCgroup(string path)
     private const long CpuPeriod = 100_000;
     private const long MinCpuQuota = 1_000;
 
+    // W_OK | X_OK of access(2).
+    private const int WriteAndSearch = 2 | 1;
+
     private readonly Cgroup _cgroup = new(path);
 
     /// <summary>
@@ -30,7 +33,12 @@ internal sealed class TaskCgroup(string path)
             if (Cgroup.IsCgroup(Path.GetDirectoryName(directory)!))
             {
                 Directory.CreateDirectory(directory);
-                return directory;
+
+                // The directory can already exist, because a node of another user has created it.
+                if (LibC.access(directory, WriteAndSearch) == 0)
+                {
+                    return directory;
+                }
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
