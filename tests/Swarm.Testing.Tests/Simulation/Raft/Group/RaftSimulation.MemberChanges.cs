@@ -22,6 +22,7 @@ public sealed partial class RaftSimulation
             id = GetSpareMember();
         }
 
+        _members[id].KnownSinceJoin = [.. members.AllIds()];
         bool learner = !_mixed && Chance(30) && !members.Voters.Contains(id);
 
         // There are only few addresses, so some are already used. The table of the state machine then rejects the member, but the Raft

@@ -128,7 +128,10 @@ public sealed partial class RaftSimulation
         && asked.StalledUntil <= _loop.Now
         && !_network.Cut.Contains((member.Id, other))
         && !_network.Cut.Contains((other, member.Id))
-        && member.Machine!.Members.AllIds().Contains(other);
+        && (
+            member.Machine!.Members.AllIds().Contains(other)
+            || (member.KnownSinceJoin.Contains(other) && !_invariants.Removed.Contains(other))
+        );
 
     private void ReportHealth()
     {

@@ -29,6 +29,9 @@ internal sealed class SimulatedMember
 
     internal bool IsSwarmKit { get; }
 
+    /// <summary>Gets or sets the members in the response to its join. A new member knows them before it has any entry.</summary>
+    internal ulong[] KnownSinceJoin { get; set; } = [];
+
     internal SimulatedDisk Files { get; }
 
     internal ShadowLog Shadow { get; private set; }
