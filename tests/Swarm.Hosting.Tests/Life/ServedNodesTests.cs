@@ -75,7 +75,11 @@ public sealed class ServedNodesTests
         foreach (SimulatedNode manager in cluster.Nodes.Take(3).OrderBy(n => n == leader == isLeaderLast))
         {
             Task stopped = manager.Node.StopAsync();
-            Assert.InRange(cluster.RunUntil(() => stopped.IsCompleted), TimeSpan.Zero, TimeSpan.FromSeconds(3));
+            TimeSpan took = cluster.RunUntil(() => stopped.IsCompleted);
+            Assert.True(
+                took <= TimeSpan.FromSeconds(3),
+                $"{manager.Name} needed {took}:\n{string.Join('\n', cluster.History.Split('\n').TakeLast(60))}"
+            );
         }
     }
 

@@ -16,6 +16,8 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
+    private readonly List<Task> _announcements = [];
+
     private (ChannelWriter<ServedNodeChanges> Reports, CancellationTokenSource End)? _link;
     private bool _isRunning;
     private bool _watchesQuorum;
@@ -41,16 +43,17 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
     /// <summary>Checks the quorum while a node waits for a leader before it stops. Otherwise, the last manager of a cluster would stop slowly.</summary>
     public async void WatchQuorum(Task announcement)
     {
+        _announcements.Add(announcement);
         if (_watchesQuorum)
         {
             return;
         }
 
         _watchesQuorum = true;
-        while (!announcement.IsCompleted && !reactor.IsStopped)
+        while (HasOpenAnnouncement() && !reactor.IsStopped)
         {
             await leaders.PauseAsync(reactor.Stopping);
-            if (!announcement.IsCompleted && leaders.Current is null && await group.HasLostQuorumAsync())
+            if (HasOpenAnnouncement() && leaders.Current is null && await group.HasLostQuorumAsync())
             {
                 reactor.Step(_ => core.OnQuorumLost());
             }
@@ -89,6 +92,12 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }
+    }
+
+    private bool HasOpenAnnouncement()
+    {
+        _announcements.RemoveAll(static announcement => announcement.IsCompleted);
+        return _announcements.Count > 0;
     }
 
     private async Task SendAsync(LeaderRoute route, DispatcherCommand.ForNodes command)
