@@ -43,6 +43,16 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations: { summary: "The update of the service {{ $labels.service }} is paused, because new tasks failed." }
+      - alert: SwarmScheduleProblem
+        expr: max by (service) (swarm_cluster_problems{problem="schedule"}) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "The job {{ $labels.service }} has failed, or does not run at its planned times." }
+      - alert: SwarmHostCertificateExpires
+        expr: min by (host) (swarm_cluster_host_certificate_remaining_seconds) < 7 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "The certificate of {{ $labels.host }} expires in {{ humanizeDuration $value }}." }
       - alert: SwarmCertificateExpires
         expr: swarm_node_certificate_remaining_seconds < 13 * 86400 and on (swarm_node_id) increase(swarm_node_certificate_renewals_total{outcome="failed"}[1d]) > 0
         labels: { severity: warning }

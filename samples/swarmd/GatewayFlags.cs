@@ -2,6 +2,8 @@
 using System.CommandLine;
 using System.Net;
 using Swarm.Core;
+using Swarm.Specs;
+using Swarm.Yarp;
 
 namespace Swarmd;
 
@@ -25,23 +27,98 @@ internal static class GatewayFlags
         HelpName = "address",
     };
 
+    private static readonly Option<string?> TrustedProxies = new("--gateway-trusted-proxies")
+    {
+        Description =
+            "Addresses or ranges of load balancers and CDNs in front of the gateway, separated by commas. Their headers name the client",
+        HelpName = "ranges",
+    };
+
+    private static readonly Option<bool> AccessLog = new("--gateway-access-log") { Description = "Log each request of the gateway" };
+
+    private static readonly Option<int?> MaxConnections = new("--gateway-max-connections")
+    {
+        Description = "Maximum number of connections of the gateway. Default: 20000, or a quarter of the limit of open files",
+        HelpName = "number",
+    };
+
+    private static readonly Option<string?> MaxHeaderSize = new("--gateway-max-header-size")
+    {
+        Description = "Maximum size of the URL of a request, and of its headers. Default: 64KiB",
+        HelpName = "size",
+    };
+
+    private static readonly Option<string?> IdleTimeout = new("--gateway-idle-timeout")
+    {
+        Description = "Time after which the gateway closes a connection without a request. Default: 5m",
+        HelpName = "time",
+    };
+
     /// <summary>Gets all options.</summary>
-    public static Option[] All => [Gateway, Http, Https];
+    public static Option[] All => [Gateway, Http, Https, TrustedProxies, AccessLog, MaxConnections, MaxHeaderSize, IdleTimeout];
 
     /// <summary>Adds the gateway to the services of a node, if the options request it.</summary>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static void Apply(ParseResult parsed, IServiceCollection services)
     {
-        (IPEndPoint? http, IPEndPoint? https) = (Read(parsed, Http), Read(parsed, Https));
         if (parsed.GetValue(Gateway))
         {
-            services.AddSwarmGateway(http, https);
+            services.AddSwarmGateway(options => Read(parsed, options));
+        }
+        else if (Array.Find(All, option => option != Gateway && parsed.GetResult(option) is { Implicit: false }) is { } given)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{given.Name} needs --gateway.");
         }
     }
 
-    private static IPEndPoint? Read(ParseResult parsed, Option<string?> option) =>
-        parsed.GetValue(option) is not { } text ? null
-        : !parsed.GetValue(Gateway) ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{option.Name} needs --gateway.")
-        : IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0 ? address
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{option.Name} '{text}' must be IP:PORT, for example 0.0.0.0:8080");
+    private static void Read(ParseResult parsed, SwarmGatewayOptions options)
+    {
+        options.Http = ReadAddress(parsed, Http) ?? options.Http;
+        options.Https = ReadAddress(parsed, Https) ?? options.Https;
+        options.AccessLog = parsed.GetValue(AccessLog);
+        options.MaxConnections = parsed.GetValue(MaxConnections) ?? options.MaxConnections;
+        if (parsed.GetValue(MaxHeaderSize) is { } size)
+        {
+            options.MaxHeaderSize = (int)Math.Clamp(SpecText.ParseBytes(size), 0, int.MaxValue);
+        }
+
+        if (parsed.GetValue(IdleTimeout) is { } text)
+        {
+            options.IdleTimeout = GoDuration.TryParse(text, out TimeSpan time)
+                ? time
+                : throw Invalid(IdleTimeout, text, "a time, for example 10m");
+        }
+
+        foreach (string range in parsed.GetValue(TrustedProxies)?.Split(',', StringSplitOptions.TrimEntries) ?? [])
+        {
+            options.TrustedProxies.Add(ReadRange(range));
+        }
+    }
+
+    private static IPNetwork ReadRange(string text)
+    {
+        if (IPAddress.TryParse(text, out IPAddress? address))
+        {
+            return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
+        }
+
+        return IPNetwork.TryParse(text, out IPNetwork range)
+            ? range
+            : throw Invalid(TrustedProxies, text, "an IP address or a range, for example 10.0.0.0/8");
+    }
+
+    private static IPEndPoint? ReadAddress(ParseResult parsed, Option<string?> option)
+    {
+        if (parsed.GetValue(option) is not { } text)
+        {
+            return null;
+        }
+
+        return IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0
+            ? address
+            : throw Invalid(option, text, "IP:PORT, for example 0.0.0.0:8080");
+    }
+
+    private static SwarmException Invalid(Option option, string text, string rule) =>
+        new(SwarmErrorCode.InvalidArgument, $"{option.Name} '{text}' must be {rule}");
 }

@@ -44,7 +44,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     private static WebApplication Build(IPEndPoint address, HealthCheckService health)
     {
         WebApplicationBuilder builder = WebListener.CreateBuilder();
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(address));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(address, static listen => listen.UseConnectionLimit()));
         builder
             .Services.AddOpenTelemetry()
             .WithMetrics(static metrics =>

@@ -110,6 +110,7 @@ public static class MethodRoles
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/", "Start");
         Add(table, Joining, "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
         Add(table, Nodes, "/swarm.ext.v1.Gateways/", "Follow");
+        Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
         Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove");
         Add(table, Nodes, "/swarm.ext.v1.Jobs/", "Start", "GetRun");

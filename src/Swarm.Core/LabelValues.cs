@@ -2,6 +2,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Specs;
 
 namespace Swarm.Core;
 
@@ -33,6 +34,22 @@ internal static class LabelValues
         if (!condition)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
+        }
+    }
+
+    /// <summary>Parses a time with a unit, such as <c>90s</c>. Null if the text is null or not valid.</summary>
+    public static TimeSpan? ParseDuration(string? text) => text is not null && GoDuration.TryParse(text, out TimeSpan time) ? time : null;
+
+    /// <summary>Parses a size above 0, such as <c>10MiB</c>, into bytes. Null if the text is null or not valid.</summary>
+    public static long? ParseSize(string? text)
+    {
+        try
+        {
+            return text is not null && SpecText.ParseBytes(text) is > 0 and var bytes ? bytes : null;
+        }
+        catch (SwarmException)
+        {
+            return null;
         }
     }
 }

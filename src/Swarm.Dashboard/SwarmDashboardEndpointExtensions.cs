@@ -21,11 +21,16 @@ public static class SwarmDashboardEndpointExtensions
         "The dashboard does not know who may open it. Add services.AddAuthentication() with a scheme and services.AddAuthorization() to the "
         + "application. To allow everyone who can connect, call app.MapSwarmDashboard().AllowAnonymous()";
 
+    private const string NoPolicy =
+        "The dashboard does not know which users may open it. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
+        + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
+
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Adds a page that shows and controls a cluster. Only users that the application has authenticated can open it. Users who may change
-    /// the cluster can run any program on its nodes.
+    /// Adds a page that shows and controls a cluster. Name a policy for the users who can open it: with <c>RequireAuthorization</c>, or with
+    /// <see cref="SwarmDashboardOptions.ChangePolicy"/>. Without a policy or login links, it works only in the environment Development. Users who may
+    /// change the cluster can run any program on its nodes.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <param name="path">The path of the page. Default: <c>/swarm</c>. Use an empty path for an application without other pages.</param>
@@ -78,7 +83,7 @@ public static class SwarmDashboardEndpointExtensions
 
         RouteGroupBuilder group = endpoints.MapGroup(path.TrimEnd('/'));
         IEndpointConventionBuilder conventions = group;
-        conventions.Finally(endpoint => RequireUser(endpoint, services));
+        conventions.Finally(endpoint => RequireUser(endpoint, services, options.ChangePolicy, hasLinks: login is not null));
         MapApi(group, new ApiHandler(logger), server);
         IEndpointConventionBuilder files = group.MapGet("/{**file}", (RequestDelegate)PageFiles.SendAsync);
         if (login is not null)
@@ -116,8 +121,8 @@ public static class SwarmDashboardEndpointExtensions
         api.Map("/tasks/{id}/shell", shell.Build());
     }
 
-    // Conventions of the caller run first. Without them, each user of the application can open the page, but nobody else.
-    private static void RequireUser(EndpointBuilder endpoint, IServiceProvider services)
+    // Conventions of the caller run first. A sign-in alone is not enough, because each customer of a shop can sign in.
+    private static void RequireUser(EndpointBuilder endpoint, IServiceProvider services, string? changePolicy, bool hasLinks)
     {
         if (endpoint.Metadata.Any(static m => m is IAllowAnonymous))
         {
@@ -134,9 +139,26 @@ public static class SwarmDashboardEndpointExtensions
             return;
         }
 
-        if (!endpoint.Metadata.Any(static m => m is IAuthorizeData or AuthorizationPolicy))
+        if (
+            endpoint.Metadata.Any(static m =>
+                m is AuthorizationPolicy or IAuthorizeData { Policy.Length: > 0 } or IAuthorizeData { Roles.Length: > 0 }
+            )
+        )
+        {
+            return;
+        }
+
+        if (changePolicy is not null && changePolicy != DashboardLogin.Scheme)
+        {
+            endpoint.Metadata.Add(new AuthorizeAttribute(changePolicy));
+        }
+        else if (hasLinks || services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
         {
             endpoint.Metadata.Add(new AuthorizeAttribute());
+        }
+        else
+        {
+            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, NoPolicy);
         }
     }
 }

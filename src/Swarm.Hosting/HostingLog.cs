@@ -148,10 +148,16 @@ internal static partial class HostingLog
     [LoggerMessage(
         EventId = 25,
         Level = LogLevel.Warning,
-        Message = "the certificate of manager {Node} expired at {NotAfter:u}. "
-            + "The manager issued a new certificate with the root key in its own log"
+        Message = "the certificate of manager {Node} is valid from {NotBefore:u} to {NotAfter:u}, but the clock of this machine shows {Now:u}. "
+            + "The manager issued a new certificate with the root key in its own log. If the clock is wrong, correct it"
     )]
-    public static partial void RenewedFromLog(ILogger logger, string node, DateTimeOffset notAfter);
+    public static partial void RenewedFromLog(
+        ILogger logger,
+        string node,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter,
+        DateTimeOffset now
+    );
 
     [LoggerMessage(
         EventId = 26,
@@ -243,4 +249,33 @@ internal static partial class HostingLog
             + "If this does not happen, let the node leave ('swarmd leave --force' with the same options) and join again"
     )]
     public static partial void CertificateExpired(ILogger logger, string node, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 81,
+        Level = LogLevel.Warning,
+        Message = "the certificate of node {Node} is not valid before {NotBefore:u}, but the clock of this machine shows {Now:u}. "
+            + "If the clock is wrong, correct it. Otherwise, the node gets a new certificate as soon as a manager responds"
+    )]
+    public static partial void CertificateFromFuture(ILogger logger, string node, DateTimeOffset notBefore, DateTimeOffset now);
+
+    [LoggerMessage(
+        EventId = 82,
+        Level = LogLevel.Error,
+        Message = "the certificate of manager {Node} is valid only from {NotBefore:u} to {NotAfter:u}, and its log does not help: {Reason}. "
+            + "Check the clock, and start the other managers. If this does not help, demote this node on another manager, empty its state directory and join again"
+    )]
+    public static partial void NotRenewedFromLog(
+        ILogger logger,
+        string node,
+        DateTimeOffset notBefore,
+        DateTimeOffset notAfter,
+        string reason
+    );
+
+    [LoggerMessage(
+        EventId = 94,
+        Level = LogLevel.Warning,
+        Message = "SwarmNodeOptions.Secret has only {Count} different characters, so a false peer can guess it. To create a secret, run 'openssl rand -hex 32'"
+    )]
+    public static partial void WeakSecret(ILogger logger, int count);
 }

@@ -99,10 +99,14 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
 
         _own = entry;
         int port = PortOf(entry);
+
+        // The own name also resolves to addresses that no peer can reach, such as 127.0.0.1. So the other peers decide about the family.
+        IPAddress[] others = [.. found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses)];
+        bool isIPv6 = (others.Length > 0 ? others : addresses) is { Length: > 0 } known && Array.TrueForAll(known, IsIPv6);
         string listen =
             options.HasListenPort ? options.Listen
             : options.Advertise.Length == 0 && FindLiteral(entry) is { } literal ? new IPEndPoint(literal, port).ToString()
-            : addresses is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..] ? $"[::]:{port}"
+            : isIPv6 || addresses.Any(IsIPv6) ? $"[::]:{port}"
             : $"0.0.0.0:{port}";
         if (options.Advertise.Length > 0 || !NodeAddresses.IsWildcard(RpcAddress.ParseListen(listen).Address))
         {
@@ -111,15 +115,12 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
 
         // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
         IPAddress? advertised = FindLiteral(entry)
-            ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && local.Value.Contains(a))
-            ?? found
-                .Where(peer => peer.Entry != entry)
-                .SelectMany(static peer => peer.Addresses)
-                .Select(FindSource)
-                .OfType<IPAddress>()
-                .FirstOrDefault();
+            ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && (!isIPv6 || IsIPv6(a)) && local.Value.Contains(a))
+            ?? others.Select(FindSource).OfType<IPAddress>().FirstOrDefault();
         return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
     }
+
+    private static bool IsIPv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
 
     private static bool IsOwn(string entry, IPAddress[] addresses, SwarmNodeOptions options, Lazy<IPAddress[]> local)
     {

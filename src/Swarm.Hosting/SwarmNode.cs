@@ -81,6 +81,12 @@ public sealed class SwarmNode : IAsyncDisposable
     /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
     internal Task NeedsOthers => _context.NeedsOthers;
 
+    /// <summary>Sets the reason why the declared services are not written yet, for the health check. Empty if there is none.</summary>
+    internal string DeclarationProblem
+    {
+        set => _telemetry.DeclarationProblem = value;
+    }
+
     /// <summary>
     /// Sets the action that runs when the manager part has started after <see cref="StartAsync"/>: after a promotion, or when the node has
     /// created, joined or unlocked a cluster. Set it before the start of the node.

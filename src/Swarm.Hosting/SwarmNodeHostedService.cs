@@ -59,6 +59,7 @@ internal sealed class SwarmNodeHostedService(
 
     private async Task StartNodeAsync(CancellationToken cancellationToken)
     {
+        declarer.Validate();
         await node.StartAsync(cancellationToken);
         if (node.Manager is null)
         {
@@ -70,7 +71,7 @@ internal sealed class SwarmNodeHostedService(
         {
             await declarer.DeclareAsync(node.Client.Services, cancellationToken);
         }
-        catch (SwarmException e) when (ServiceDeclarer.CanSucceedLater(e))
+        catch (SwarmException)
         {
             // The node must continue. After a power failure, the first manager has no leader, and the others need its vote. In a new
             // cluster, an operator can create secrets only while a manager runs.

@@ -67,7 +67,7 @@ public sealed class SwarmNodeOptions
     /// Gets or sets the secret with which the <see cref="Peers"/> recognize each other. It is never sent. Everyone who knows it can add nodes
     /// to the cluster. To create one, run <c>openssl rand -hex 32</c>.
     /// </summary>
-    /// <value>Default: null. With <see cref="Peers"/>, at least 32 characters. Without them, it has no effect.</value>
+    /// <value>Default: null. With <see cref="Peers"/>, at least 32 characters. Without them, it must be null or empty.</value>
     public string? Secret { get; set; }
 
     /// <summary>
@@ -307,6 +307,11 @@ public sealed class SwarmNodeOptions
             !IsClusterOptional || (!IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0),
             "SwarmNodeOptions.IsClusterOptional has no effect together with JoinFile, FirstNode, JoinAddress or JoinToken. "
                 + "Call SwarmNode.JoinAsync instead."
+        );
+        Require(
+            Peers.Count > 0 || string.IsNullOrWhiteSpace(Secret),
+            "SwarmNodeOptions.Secret is set, but Peers is empty, so this node would create its own cluster. "
+                + "Set Peers to the machines of the cluster, or remove the secret."
         );
         if (Peers.Count > 0)
         {

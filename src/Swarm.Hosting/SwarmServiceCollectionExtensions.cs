@@ -2,6 +2,7 @@
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using System.Text;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -74,6 +75,20 @@ public static class SwarmServiceCollectionExtensions
         return new SwarmBuilder(services);
     }
 
+    /// <summary>Adds a node that starts and stops with the host, and reads its options from a configuration.</summary>
+    /// <param name="services">The services of the host program.</param>
+    /// <param name="configuration">
+    /// A section whose keys are the properties of <see cref="SwarmNodeOptions"/>. A list is an array, or a text with commas. A time has the form
+    /// <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
+    /// </param>
+    /// <returns>The builder, to add executors.</returns>
+    /// <remarks>If a key is unknown or its value has the wrong form, the start of the host throws a <see cref="SwarmException"/> that names the key.</remarks>
+    public static ISwarmBuilder AddSwarmNode(this IServiceCollection services, IConfiguration configuration)
+    {
+        ArgumentNullException.ThrowIfNull(configuration);
+        return services.AddSwarmNode(options => NodeConfiguration.Read(configuration, options));
+    }
+
     private static SwarmNode CreateNode(IServiceProvider services)
     {
         // First check what can be wrong, then create services that open files. Create the directory before the executors, because they
@@ -84,7 +99,8 @@ public static class SwarmServiceCollectionExtensions
             throw NoExecutor();
         }
 
-        SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>() ?? new SwarmManagerOptions();
+        SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
+            ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
         ManagerExtensions.AddTo(manager, services);
         IVolumePlugins? volumePlugins = services.GetService<IVolumePlugins>();
         manager.VolumePlugins ??= volumePlugins;
@@ -111,7 +127,8 @@ public static class SwarmServiceCollectionExtensions
             ManagerState = services.GetService<ManagerStateDirectory>()
                 ?? (identity is NodeStateDirectory directory ? new ManagerStateDirectory(directory.Path) : null),
             Manager = manager,
-            Consensus = services.GetService<ManagerConsensusOptions>() ?? new ManagerConsensusOptions(),
+            Consensus = services.GetService<ManagerConsensusOptions>()
+                ?? services.GetRequiredService<IOptions<ManagerConsensusOptions>>().Value,
             Discovery = services.GetService<IManagerDiscovery>(),
             JoinTokens = services.GetService<IJoinTokenProvider>(),
             TokenPublisher = services.GetService<IJoinTokenPublisher>(),

@@ -10,6 +10,9 @@ namespace Swarm.Manager;
 /// </summary>
 public sealed class ManagerStatusList
 {
+    /// <summary>The weight of a manager that is not reachable, or cannot vote yet. Agents of SwarmKit then prefer other managers.</summary>
+    internal const int MissingWeight = 1;
+
     private volatile IReadOnlyList<ManagerMember> _members = [];
 
     /// <summary>Raised after the list changed, on the thread that changed the list.</summary>
@@ -60,7 +63,7 @@ public sealed class ManagerStatusList
             .. _members.Select(member => new WeightedPeer
             {
                 Peer = new Api.Peer { NodeId = member.NodeId, Addr = member.Addr },
-                Weight = Weight,
+                Weight = member.Reachability == RaftMemberStatus.Types.Reachability.Reachable ? Weight : MissingWeight,
             }),
         ];
     }

@@ -9,7 +9,7 @@ namespace Swarm.Manager.ControlApi;
 
 /// <summary>
 /// The kinds of resources that only the managers write: host names, clients, leases, former root certificates, earlier specs of services, moves of
-/// tasks, requested runs of jobs, and decisions of scaling. Users cannot change them with the control API, and backups do not contain them.
+/// tasks, requested and planned runs of jobs, and decisions of scaling. Users cannot change them with the control API, and backups do not contain them.
 /// </summary>
 internal static class ReservedKinds
 {
@@ -21,6 +21,7 @@ internal static class ReservedKinds
         ServiceRevisions.Kind,
         RebalanceRequests.Kind,
         JobRequests.Kind,
+        ScheduleRecords.Kind,
         ScalingRecords.Kind,
         ChangeRecords.Kind,
         HostRecords.Kind,

@@ -114,7 +114,7 @@ public static class RpcErrors
             : error.StatusCode == StatusCode.Internal && IsGracefulClose(error.Status) ? SwarmErrorCode.Unavailable
             : ToErrorCode(error.StatusCode);
         string[] reason = error.Trailers.GetValue(ReasonTrailer)?.Split(',') ?? [];
-        return new SwarmException(code, GetMessage(error.Status), error)
+        return new SwarmException(code, ForeignText.Clean(GetMessage(error.Status)), error)
         {
             Reason = reason.Length > 0 ? Uri.UnescapeDataString(reason[0]) : null,
             Arguments = [.. reason.Skip(1).Select(static part => Uri.UnescapeDataString(part))],

@@ -14,4 +14,7 @@ public sealed record EndpointQuery(string Service, string? Port = null)
     /// is also port 443. Only used without a <see cref="Port"/>. Default: none.
     /// </summary>
     public IReadOnlyList<string> Schemes { get; init; } = [];
+
+    /// <summary>Gets whether a port on the node of a task has priority over the routing mesh, because the caller must select the task.</summary>
+    internal bool PrefersTasks { get; init; }
 }

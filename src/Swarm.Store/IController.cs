@@ -5,7 +5,7 @@ namespace Swarm.Store;
 /// A controller compares the desired state with the current state and writes the difference. Examples: orchestrator, allocator, scheduler.
 /// </summary>
 /// <remarks>
-/// The writer creates new controllers for each leadership term and never calls a controller from two threads at once. A controller must be
+/// The writer creates new controllers for each leadership term and after each step of the clock. It never calls a controller from two threads at once. A controller must be
 /// deterministic: it has no effects outside the store and does not read the clock. It keeps only data that <see cref="Initialize"/> can
 /// rebuild from the store.
 /// </remarks>
@@ -17,7 +17,7 @@ public interface IController
     string Name { get; }
 
     /// <summary>
-    /// Builds the derived data from the store and sets timers. Called once, when a leadership term starts. Cannot write to the store.
+    /// Builds the derived data from the store and sets timers. Called once, before all other methods. Cannot write to the store.
     /// </summary>
     /// <param name="context">The state and the timers. Valid during the call.</param>
     void Initialize(IControllerInitContext context);

@@ -13,6 +13,9 @@ public interface IControllerContext
     /// <summary>Gets the time of the turn.</summary>
     DateTimeOffset Now { get; }
 
+    /// <summary>Gets <see cref="Now"/>, with the means to compare it with stored times.</summary>
+    ControllerTime Time { get; }
+
     /// <summary>Gets the keys of the timers that are due, ordered by due time. Each due timer is listed in one turn only.</summary>
     IReadOnlyList<string> DueTimers { get; }
 
@@ -55,6 +58,13 @@ public interface IControllerContext
     /// </summary>
     /// <param name="message">What happened, then what to do, without the last full stop.</param>
     void ReportWarning(string message);
+
+    /// <summary>Logs an event of a user's work as a warning, for example a run of a job that has failed. Each call is logged. None counts as an error.</summary>
+    /// <param name="message">What happened, without the last full stop.</param>
+    void Log(string message)
+    {
+        // Contexts for tests need no log.
+    }
 
     /// <summary>
     /// Logs that the controller cannot process an object, once for each version of the object. The controller can then continue with the

@@ -12,6 +12,9 @@ public interface IControllerInitContext
     /// <summary>Gets the current time.</summary>
     DateTimeOffset Now { get; }
 
+    /// <summary>Gets <see cref="Now"/>, with the means to compare it with stored times.</summary>
+    ControllerTime Time { get; }
+
     /// <summary>Sets a timer of this controller. If the timer exists, its due time changes.</summary>
     /// <param name="key">The name of the timer. It must be unique within the controller.</param>
     /// <param name="due">The due time. A time in the past means the next turn.</param>

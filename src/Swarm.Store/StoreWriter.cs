@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Specs;
 using Swarm.Store.Writer;
 
 namespace Swarm.Store;
@@ -18,13 +19,20 @@ namespace Swarm.Store;
 /// </remarks>
 public sealed class StoreWriter : IAsyncDisposable
 {
+    // Smaller steps of the clock only make a delay a little longer or shorter.
+    private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
+
     private readonly WriterCore _core;
     private readonly IProposer _proposer;
     private readonly Mailbox _mailbox;
-    private readonly MonotonicClock _clock;
+
     private readonly ILogger _logger;
     private readonly ITimer _timer;
+    private readonly ITimer _clockCheck;
     private readonly List<TaskCompletionSource> _drains = [];
+    private MonotonicClock _clock;
+    private TimeSpan _clockOffset;
     private StoreView _committed;
     private WriterCounters _counters;
     private ulong _term;
@@ -67,6 +75,12 @@ public sealed class StoreWriter : IAsyncDisposable
         _core = new(options.Copy(), [.. controllers], seed, _committed, new ControllerMeter(mailbox.Time));
         _counters = _core.Counters;
         Feed = new(_committed);
+        _clockCheck = mailbox.Time.CreateTimer(
+            static state => ((StoreWriter)state!).PostClockCheck(),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
         _timer = mailbox.Time.CreateTimer(
             static state => ((StoreWriter)state!).PostPump(),
             this,
@@ -205,6 +219,7 @@ public sealed class StoreWriter : IAsyncDisposable
                     _core.Stop();
                     Pump();
                     _timer.Dispose();
+                    _clockCheck.Dispose();
                     Feed.Complete();
                 }
 
@@ -247,8 +262,8 @@ public sealed class StoreWriter : IAsyncDisposable
     // Runs after each input. The turn is posted instead of called, so that it includes all inputs that are already in the mailbox.
     private void Pump()
     {
+        DateTimeOffset now = ReadClock();
         Flush();
-        DateTimeOffset now = _clock.Stamp;
         if (!_turnPosted && _core.HasWork(now))
         {
             _turnPosted = true;
@@ -262,7 +277,7 @@ public sealed class StoreWriter : IAsyncDisposable
     private void Turn()
     {
         _turnPosted = false;
-        DateTimeOffset now = _clock.Stamp;
+        DateTimeOffset now = ReadClock();
         if (_core.HasWork(now))
         {
             long started = _mailbox.Time.GetTimestamp();
@@ -271,6 +286,37 @@ public sealed class StoreWriter : IAsyncDisposable
         }
 
         Pump();
+    }
+
+    // Timers do not notice a step of the clock, and a quiet cluster has no other input.
+    private void PostClockCheck() =>
+        _mailbox.Post(() =>
+        {
+            Pump();
+            ArmClockCheck();
+        });
+
+    private void ArmClockCheck() => _clockCheck.Change(IsLeading ? ClockCheckPeriod : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+
+    private DateTimeOffset ReadClock()
+    {
+        TimeSpan offset = _mailbox.Time.GetUtcNow() - _clock.Now;
+        TimeSpan step = offset - _clockOffset;
+        _clockOffset = offset;
+        if (step.Duration() >= MinClockStep)
+        {
+            _clock = new MonotonicClock(_mailbox.Time);
+            _clockOffset = TimeSpan.Zero;
+            _armedFor = null;
+            StoreLog.ClockStepped(
+                _logger,
+                step > TimeSpan.Zero ? "forward" : "back",
+                GoDuration.Format(TimeSpan.FromSeconds(Math.Round(step.Duration().TotalSeconds)))
+            );
+            _core.ClockStepped(_clock.Stamp, step);
+        }
+
+        return _clock.Stamp;
     }
 
     private void Arm(DateTimeOffset now)
@@ -320,6 +366,7 @@ public sealed class StoreWriter : IAsyncDisposable
                     break;
                 case WriterOutput.LeadershipChanged changed:
                     Volatile.Write(ref _term, changed.IsLeading ? changed.LeadingTerm : 0);
+                    ArmClockCheck();
                     StoreLog.LeadershipChanged(_logger, changed.LeadingTerm, changed.IsLeading ? "started" : "stopped");
                     LeadershipChanged?.Invoke(this, new(changed.LeadingTerm, changed.IsLeading));
                     break;
@@ -347,12 +394,12 @@ public sealed class StoreWriter : IAsyncDisposable
     private sealed class Listener(StoreWriter writer) : ILogListener
     {
         public void StartedLeading(ulong term, ulong lastIndex) =>
-            Post(() => writer._core.StartedLeading(term, lastIndex, writer._clock.Stamp));
+            Post(() => writer._core.StartedLeading(term, lastIndex, writer.ReadClock()));
 
         public void StoppedLeading(ulong term) => Post(() => writer._core.StoppedLeading(term));
 
         public void EntryCommitted(ulong index, ulong term, InternalRaftRequest? request) =>
-            Post(() => writer._core.EntryCommitted(index, term, request, writer._clock.Stamp));
+            Post(() => writer._core.EntryCommitted(index, term, request, writer.ReadClock()));
 
         public void SnapshotInstalled(StoreView state) => Post(() => writer._core.SnapshotInstalled(state));
 
@@ -381,4 +428,11 @@ internal static partial class StoreLog
 
     [LoggerMessage(EventId = 303, Level = LogLevel.Warning, Message = "Cluster: {Message}")]
     public static partial void ControllerWarning(ILogger logger, string message);
+
+    [LoggerMessage(
+        EventId = 304,
+        Level = LogLevel.Warning,
+        Message = "The clock of this machine was set {Direction} by {Step}. Schedules follow the new time, and delays keep their length"
+    )]
+    public static partial void ClockStepped(ILogger logger, string direction, string step);
 }

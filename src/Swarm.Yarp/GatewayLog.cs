@@ -41,4 +41,27 @@ internal static partial class GatewayLog
         Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses"
     )]
     public static partial void RequestLoops(ILogger logger, string service);
+
+    [LoggerMessage(
+        EventId = 1108,
+        Level = LogLevel.Information,
+        Message = "{Client} {Method} {Target} {Status} {Milliseconds} ms, service {Service}"
+    )]
+    public static partial void Request(
+        ILogger logger,
+        string client,
+        string method,
+        string target,
+        int status,
+        long milliseconds,
+        string service
+    );
+
+    [LoggerMessage(
+        EventId = 1109,
+        Level = LogLevel.Warning,
+        Message = "the gateway has reached its limit of {Max} connections or requests, and ends the oldest ones of {Address}. "
+            + "For more, raise --gateway-max-connections. The process must be allowed to open four times as many files"
+    )]
+    public static partial void LimitReached(ILogger logger, int max, string address);
 }

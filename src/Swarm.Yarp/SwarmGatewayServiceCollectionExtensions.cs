@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.ServiceDiscovery;
+using Swarm.Yarp;
 using Swarm.Yarp.Serving;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -16,20 +17,22 @@ public static class SwarmGatewayServiceCollectionExtensions
     /// The program must also call <c>AddSwarmNode</c>. A worker needs the label <c>swarm.gateway=true</c>.
     /// </summary>
     /// <param name="services">The services of the program.</param>
-    /// <param name="http">The address for HTTP. Default: port 80 of all addresses.</param>
-    /// <param name="https">The address for HTTPS. Default: port 443 of all addresses.</param>
+    /// <param name="configure">Sets the options. Default: the ports 80 and 443 of all addresses.</param>
     /// <returns>The services.</returns>
     /// <remarks>The start of the host throws a <see cref="SwarmException"/> if an address is in use. Only the first call has an effect.</remarks>
-    public static IServiceCollection AddSwarmGateway(this IServiceCollection services, IPEndPoint? http = null, IPEndPoint? https = null)
+    /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
+    public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
+        var options = new SwarmGatewayOptions();
+        configure?.Invoke(options);
+        options.Validate();
         if (services.All(static s => s.ServiceType != typeof(GatewayTraffic)))
         {
             services.AddSingleton(static s => new GatewayTraffic(s.GetService<TimeProvider>() ?? TimeProvider.System));
             services.AddSingleton<ITrafficSource>(static s => s.GetRequiredService<GatewayTraffic>());
             services.AddHostedService(s => new GatewayServer(
-                http ?? new IPEndPoint(IPAddress.IPv6Any, 80),
-                https ?? new IPEndPoint(IPAddress.IPv6Any, 443),
+                options,
                 s.GetService<SwarmClient>()
                     ?? throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
@@ -38,7 +41,8 @@ public static class SwarmGatewayServiceCollectionExtensions
                 s.GetService<ISwarmEndpoints>(),
                 s.GetRequiredService<GatewayTraffic>(),
                 s.GetService<TimeProvider>() ?? TimeProvider.System,
-                s.GetRequiredService<ILoggerFactory>()
+                s.GetRequiredService<ILoggerFactory>(),
+                s.GetService<IMeterFactory>()
             ));
         }
 

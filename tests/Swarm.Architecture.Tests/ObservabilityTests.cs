@@ -5,6 +5,7 @@ using System.Diagnostics.Metrics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Core;
 using Swarm.Testing;
@@ -23,6 +24,13 @@ public sealed partial class ObservabilityTests
         using MeterListener listener = Listen();
         CreateStaticFields(typeof(Meter));
         await RunClusterAsync(listener);
+
+        using var gateway = new Yarp.Serving.RequestRecorder(
+            hasAccessLog: false,
+            TimeProvider.System,
+            NullLoggerFactory.Instance,
+            meters: null
+        );
 
         Assert.Equal(Sort(_metrics.Keys), Sort(ObservabilityDocument.Metrics.Select(static m => m.Metric)));
         Assert.Equal(SwarmTelemetry.Meters.Order(), _metrics.Keys.Select(static m => m.Meter).Distinct().Order());

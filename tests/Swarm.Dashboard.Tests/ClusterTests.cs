@@ -289,7 +289,7 @@ public sealed class ClusterTests : IAsyncLifetime
         Assert.Equal(overview.Certificates.OrderBy(static c => c.ExpiresAt), overview.Certificates);
         Assert.All(overview.Certificates, c => Assert.True(c.ExpiresAt > overview.Now));
         NextRun next = Assert.Single(overview.Jobs);
-        Assert.Equal((job, 2, 29), (next.Service, next.At.Month, next.At.Day));
+        Assert.Equal((job, 2, 29), (next.Service, next.At?.Month, next.At?.Day));
     }
 
     [Fact]

@@ -173,7 +173,7 @@ public sealed class HttpsTests
                 ),
                 (
                     "AddSwarmGateway()",
-                    $"AddSwarmGateway(new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https}))"
+                    $"AddSwarmGateway(g => (g.Http, g.Https) = (new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https})))"
                 ),
                 (
                     "await builder.Build().RunAsync();",

@@ -70,7 +70,7 @@ internal sealed class ManagerKit : IAsyncDisposable
             StartTimeout = TestLimits.Hang,
         };
         configure?.Invoke(options);
-        var mailboxes = new ShiftedMailboxes(_mailboxes, place.ClockShift);
+        var mailboxes = new ShiftedMailboxes(_mailboxes, () => place.ClockShift);
         var node = new SwarmNode(
             options,
             new SwarmNodeDependencies

@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Creates mailboxes whose clock has another date. Timers run as usual.</summary>
 /// <param name="mailboxes">The mailboxes with the right date.</param>
 /// <param name="shift">How far the date is ahead.</param>
-internal sealed class ShiftedMailboxes(IMailboxFactory mailboxes, TimeSpan shift) : IMailboxFactory
+internal sealed class ShiftedMailboxes(IMailboxFactory mailboxes, Func<TimeSpan> shift) : IMailboxFactory
 {
     public TimeProvider Time { get; } = new ShiftedClock(mailboxes.Time, shift);
 
@@ -20,11 +20,11 @@ internal sealed class ShiftedMailboxes(IMailboxFactory mailboxes, TimeSpan shift
         protected override void EndWork() { }
     }
 
-    private sealed class ShiftedClock(TimeProvider time, TimeSpan shift) : TimeProvider
+    private sealed class ShiftedClock(TimeProvider time, Func<TimeSpan> shift) : TimeProvider
     {
         public override long TimestampFrequency => time.TimestampFrequency;
 
-        public override DateTimeOffset GetUtcNow() => time.GetUtcNow() + shift;
+        public override DateTimeOffset GetUtcNow() => time.GetUtcNow() + shift();
 
         public override long GetTimestamp() => time.GetTimestamp();
 

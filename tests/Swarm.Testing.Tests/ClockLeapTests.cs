@@ -44,6 +44,23 @@ public sealed class ClockLeapTests
         Assert.All(before[1..], t => Assert.Equal(TaskState.Running, cluster.State.Get<ClusterTask>(t.Id)!.Status.State));
     }
 
+    [Fact]
+    public async Task ClockLeapsAhead_InAQuietCluster_TheJobRunsAtItsTime()
+    {
+        var options = new TestClusterOptions { Time = _machine, Advance = _machine.Hands.Advance };
+        await using TestCluster cluster = await TestCluster.StartAsync(options);
+        ServiceSpec spec = Specs.ServiceBuilder.ReplicatedJob("night").Work("night").Schedule("30 3 * * *");
+        string id = (await cluster.Client.Services.CreateAsync(spec)).Id;
+
+        _machine.Leap(new TimeSpan(3, 29, 50));
+
+        await cluster.WaitUntilAsync(
+            "the run has started",
+            s => s.Get<Service>(id)!.JobStatus.LastExecution is not null,
+            TimeSpan.FromMinutes(1)
+        );
+    }
+
     // A machine whose clock can jump. Its timers and timestamps do not jump.
     private sealed class Machine : TimeProvider
     {

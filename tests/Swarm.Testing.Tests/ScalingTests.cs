@@ -224,7 +224,7 @@ public sealed class ScalingTests
                 },
             };
             Assert.Equal(new ServiceTraffic(), table.Add(node, load, spec, settings, cluster.State, default));
-            return table.Read(settings.Targets[0], settings, [], 0).Load.Sum;
+            return table.Read(settings.Targets[0], settings, [], 0, default).Load.Sum;
         }
 
         string Page(string node)

@@ -19,7 +19,28 @@ internal static class HostCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The group of commands.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup("host", "Show the host names that gateways serve", List(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup("host", "Show the host names that gateways serve, and renew their certificates", List(cli), Renew(cli));
+
+    private static Command Renew(Cli cli)
+    {
+        var name = new Argument<string>("host") { Description = "The host name" };
+        return cli.CreateCommand("renew", "Request a new certificate for a host name now", [name], async run =>
+        {
+            try
+            {
+                HostStatus host = await new Gateways.GatewaysClient(run.Client.Invoker).RenewAsync(
+                    new RenewHostRequest { Host = run.Get(name) },
+                    cancellationToken: run.Cancellation
+                );
+                run.Output.WriteLine($"The leader requests a new certificate for {host.Host}. 'swarmctl host ls' shows the result.");
+            }
+            catch (RpcException e)
+            {
+                throw RpcErrors.ToSwarmException(e);
+            }
+        });
+    }
 
     private static Command List(Cli cli)
     {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c>: names in one column, then values after colons. A separate line ends the column, and a new column
@@ -60,7 +62,7 @@ internal sealed class FieldList
         {
             if (_lines[start].Value is null)
             {
-                output.WriteLine(_lines[start].Name);
+                output.WriteLine(Clean(_lines[start].Name));
                 start++;
                 continue;
             }
@@ -74,9 +76,12 @@ internal sealed class FieldList
             int width = _lines.Skip(start).Take(end - start).Max(static l => l.Name.Length) + Gap;
             for (; start < end; start++)
             {
-                output.Write(_lines[start].Name.PadRight(width));
-                output.WriteLine(_lines[start].Value);
+                output.Write(Clean(_lines[start].Name).PadRight(width));
+                output.WriteLine(Clean(_lines[start].Value!));
             }
         }
     }
+
+    // Names and values can come from workers. Some values, such as certificates, have several lines.
+    private static string Clean(string text) => string.Join('\n', text.Split('\n').Select(ForeignText.Clean));
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -34,7 +35,7 @@ internal sealed class TextTable(int gap, params string[] headings)
 
     /// <summary>Adds a row.</summary>
     /// <param name="cells">One cell for each heading. Line breaks become spaces.</param>
-    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => c.ReplaceLineEndings(" ")));
+    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => ForeignText.Clean(c.ReplaceLineEndings(" "))));
 
     /// <summary>Adds a column that only templates can use, for example because its values are long.</summary>
     /// <param name="heading">The heading.</param>
@@ -53,7 +54,12 @@ internal sealed class TextTable(int gap, params string[] headings)
             return AddHidden(heading, cells);
         }
 
-        string[] column = [heading, new string('-', heading.Length), .. cells.Select(static c => c.ReplaceLineEndings(" "))];
+        string[] column =
+        [
+            heading,
+            new string('-', heading.Length),
+            .. cells.Select(static c => ForeignText.Clean(c.ReplaceLineEndings(" "))),
+        ];
         for (int i = 0; i < _rows.Count; i++)
         {
             _rows[i] = [.. _rows[i], column[i]];

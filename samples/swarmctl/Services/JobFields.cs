@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
@@ -14,8 +15,15 @@ internal static class JobFields
     /// <param name="fields">The list of fields.</param>
     /// <param name="service">The service.</param>
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
+    /// <param name="planned">What the leader plans, and what became of the last planned times.</param>
     /// <param name="now">The current time.</param>
-    public static void Add(FieldList fields, Service service, IReadOnlyCollection<ClusterTask> tasks, DateTimeOffset now)
+    public static void Add(
+        FieldList fields,
+        Service service,
+        IReadOnlyCollection<ClusterTask> tasks,
+        ScheduleStatus planned,
+        DateTimeOffset now
+    )
     {
         if (!service.IsJob())
         {
@@ -32,15 +40,19 @@ internal static class JobFields
 
         ulong max = service.Spec.ReplicatedJob?.MaxConcurrent ?? 0;
         fields.AddIfSet(" Max Concurrent", max > 0 ? max.ToString(CultureInfo.InvariantCulture) : "");
-        if (JobSchedule.Find(service.Spec) is not { } schedule)
+        fields.AddIfSet(" Schedule", JobSchedule.Describe(service.Spec));
+        string next = planned.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
+        fields.AddIfSet(" Next Run", JobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
+        fields.AddIfSet(" Problem", planned.Problem);
+        foreach (PlannedRun entry in planned.History.Reverse())
         {
-            return;
+            fields.Add(" Planned", ScheduleRecords.Describe(entry));
         }
 
-        fields.Add(" Schedule", $"{schedule.Expression} ({schedule.TimeZone.Id})");
-        string next = schedule.GetNext(now)?.ToString("yyyy-MM-dd HH:mm:ss", CultureInfo.InvariantCulture) ?? "";
-        fields.AddIfSet(" Next Run", next.Length > 0 ? next + " UTC" : "");
-        fields.Add(" Overlap", JobSchedule.Format(schedule.Overlap));
-        fields.Add(" Deadline", GoDuration.Format(schedule.Deadline));
+        if (JobSchedule.Find(service.Spec) is { } schedule)
+        {
+            fields.Add(" Overlap", JobSchedule.Format(schedule.Overlap));
+            fields.Add(" Deadline", GoDuration.Format(schedule.Deadline));
+        }
     }
 }

@@ -19,6 +19,7 @@ internal static class ServiceFields
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="names">The names of nodes.</param>
     /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
+    /// <param name="planned">The planned times of a job with a schedule.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The fields.</returns>
     public static FieldList Of(
@@ -27,6 +28,7 @@ internal static class ServiceFields
         IReadOnlyCollection<ClusterTask> tasks,
         Names names,
         IReadOnlyDictionary<string, string> references,
+        Api.Ext.ScheduleStatus planned,
         DateTimeOffset now
     )
     {
@@ -37,7 +39,7 @@ internal static class ServiceFields
         fields.Add("Replicas", Replicas(service, status));
         fields.AddIfSet("Scaling", ScalingFlags.Describe(service.Spec));
         fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
-        JobFields.Add(fields, service, tasks, now);
+        JobFields.Add(fields, service, tasks, planned, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
         {
             fields.AddHeading("Update Status");

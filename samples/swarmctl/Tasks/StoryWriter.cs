@@ -3,6 +3,7 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -31,6 +32,8 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             ("missingNodes", Structs.List(story.MissingNodes, ToStruct)),
             ("portProblems", Value.ForList([.. story.PortProblems.Select(Structs.Text)])),
             ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
+            ("scheduleProblem", Structs.Text(story.Schedule.Problem)),
+            ("plannedRuns", Value.ForList([.. story.Schedule.History.Select(ScheduleRecords.Describe).Select(Structs.Text)])),
             ("scalingProblem", Structs.Text(story.Scaling.Problem)),
             ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct))
         );
@@ -54,14 +57,15 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     /// <param name="story">The story.</param>
     public void Write(ServiceStory story)
     {
-        output.WriteLine($"{story.Progress.Name}: {story.Summary}.");
+        WriteLine($"{story.Progress.Name}: {story.Summary}.");
         WriteAdvice(story.Advice);
         foreach (string problem in story.PortProblems.Concat(story.NodeProblems))
         {
-            output.WriteLine($"Problem: {problem}.");
+            WriteLine($"Problem: {problem}.");
         }
 
         WriteScaling(story.Scaling);
+        WriteSchedule(story.Schedule);
         foreach (IGrouping<string, SlotStory> group in story.Slots.GroupBy(KeyOf))
         {
             SlotStory[] slots = [.. group];
@@ -69,7 +73,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             if (isHealthy && slots.Length > 1)
             {
                 output.WriteLine();
-                output.WriteLine($"{Join([.. slots.Select(static s => s.Name)], MaxNames)} have no problems.");
+                WriteLine($"{Join([.. slots.Select(static s => s.Name)], MaxNames)} have no problems.");
                 continue;
             }
 
@@ -77,14 +81,14 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             Write(slots[0]);
             if (slots.Length > 1)
             {
-                output.WriteLine($"The same applies to {Join([.. slots.Skip(1).Select(static s => s.Name)], MaxNames)}.");
+                WriteLine($"The same applies to {Join([.. slots.Skip(1).Select(static s => s.Name)], MaxNames)}.");
             }
         }
 
         if (story.MissingNodes.Count > 0)
         {
             output.WriteLine();
-            output.WriteLine("These nodes have no task of the service:");
+            WriteLine("These nodes have no task of the service:");
             WriteNodes(story.MissingNodes);
         }
     }
@@ -95,20 +99,18 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     {
         if (scaling.Problem.Length > 0)
         {
-            output.WriteLine($"Problem with scaling ({Human.Ago(scaling.ProblemSince, now)}): {scaling.Problem}.");
+            WriteLine($"Problem with scaling ({Human.Ago(scaling.ProblemSince, now)}): {scaling.Problem}.");
         }
 
         if (scaling.Decisions.Count > 0)
         {
             output.WriteLine();
-            output.WriteLine("The service scaled by itself:");
+            WriteLine("The service scaled by itself:");
         }
 
         foreach (ScalingDecision decision in scaling.Decisions.TakeLast(all ? int.MaxValue : MaxDecisions))
         {
-            output.WriteLine(
-                $"  {Human.Ago(decision.DecidedAt, now)}, from {decision.FromReplicas} to {decision.ToReplicas}: {decision.Reason}."
-            );
+            WriteLine($"  {Human.Ago(decision.DecidedAt, now)}, from {decision.FromReplicas} to {decision.ToReplicas}: {decision.Reason}.");
         }
     }
 
@@ -117,18 +119,18 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     public void Write(SlotStory story)
     {
         string since = story.Since is { } start ? $" (for {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";
-        output.WriteLine($"{story.Name} {story.Summary}{since}{(story.Obstacles.Count > 0 ? ":" : ".")}");
+        WriteLine($"{story.Name} {story.Summary}{since}{(story.Obstacles.Count > 0 ? ":" : ".")}");
         WriteNodes(story.Obstacles);
         if (story.Attempts.Count > 0)
         {
-            output.WriteLine("Earlier tasks:");
+            WriteLine("Earlier tasks:");
         }
 
         foreach (SlotAttempt attempt in story.Attempts)
         {
             string when = attempt.At is { } end ? Human.FormatDuration(now - end) + " ago: " : "";
             string count = attempt.Count > 1 ? string.Create(CultureInfo.InvariantCulture, $" ({attempt.Count} times)") : "";
-            output.WriteLine($"  {when}{attempt.Text}{count}");
+            WriteLine($"  {when}{attempt.Text}{count}");
         }
 
         WriteAdvice(story.Advice);
@@ -178,17 +180,36 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             : string.Join('\n', texts);
     }
 
+    private void WriteSchedule(ScheduleStatus schedule)
+    {
+        if (schedule.Problem.Length > 0)
+        {
+            WriteLine($"Problem with the schedule: {schedule.Problem}.");
+        }
+
+        if (schedule.History.Count > 0)
+        {
+            output.WriteLine();
+            WriteLine("The last planned times:");
+        }
+
+        foreach (PlannedRun entry in schedule.History.TakeLast(all ? int.MaxValue : MaxDecisions))
+        {
+            WriteLine($"  {ScheduleRecords.Describe(entry)}.");
+        }
+    }
+
     private void WriteNodes(IReadOnlyList<NodeObstacle> nodes)
     {
         int shown = all ? nodes.Count : MaxNodes;
         foreach (NodeObstacle node in nodes.Take(shown))
         {
-            output.WriteLine($"  {node.Node}: {node.Text}");
+            WriteLine($"  {node.Node}: {node.Text}");
         }
 
         if (nodes.Count > shown)
         {
-            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {nodes.Count - shown} more nodes: use --all to see them"));
+            WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {nodes.Count - shown} more nodes: use --all to see them"));
         }
     }
 
@@ -196,7 +217,10 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     {
         if (advice.Length > 0)
         {
-            output.WriteLine($"What to do: {advice}.");
+            WriteLine($"What to do: {advice}.");
         }
     }
+
+    // Errors of tasks come from other machines.
+    private void WriteLine(string text) => output.WriteLine(ForeignText.Clean(text));
 }

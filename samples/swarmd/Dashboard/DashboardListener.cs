@@ -76,6 +76,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
             {
                 kestrel.Listen(settings.Address, listen =>
                 {
+                    listen.UseConnectionLimit();
                     if (settings.Certificates is { } certificates)
                     {
                         listen.UseHttps(https => (https.ServerCertificate, https.ServerCertificateChain) = (certificates[0], certificates));

@@ -77,7 +77,9 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
             {
                 foreach (EndPoint address in settings.Addresses)
                 {
-                    kestrel.Listen(address, listen => Secure(listen, settings.Certificates));
+                    kestrel.Listen(address, listen =>
+                        Secure(address is IPEndPoint ? listen.UseConnectionLimit() : listen, settings.Certificates)
+                    );
                 }
             });
         WebApplication app = builder.Build();

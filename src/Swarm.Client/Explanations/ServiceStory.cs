@@ -37,6 +37,9 @@ public sealed record ServiceStory(
     /// <summary>Gets the last decisions and the problem of automatic scaling. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.</summary>
     public Api.Ext.ScalingStatus Scaling { get; internal init; } = new();
 
+    /// <summary>Gets what became of the planned times of a job. Only <see cref="ServiceOperations.ExplainAsync"/> reads it.</summary>
+    public Api.Ext.ScheduleStatus Schedule { get; internal init; } = new();
+
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
     /// <param name="service">The service.</param>
     /// <param name="tasks">
@@ -66,7 +69,7 @@ public sealed record ServiceStory(
         IReadOnlyList<NodeObstacle> missing = explainer.ExplainMissing(own);
         return new ServiceStory(
             progress,
-            Summarize(service, progress, now),
+            Summarize(service, progress),
             slots.Length == 0 && missing.Count > 0 ? explainer.GetAdvice(missing) : GetAdvice(service, progress, own),
             slots,
             missing
@@ -107,6 +110,17 @@ public sealed record ServiceStory(
         return new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now).Explain(
             known.Exists(t => t.Id == task.Id) ? known : [task]
         );
+    }
+
+    /// <summary>Adds what the leader plans for a job with a schedule.</summary>
+    internal ServiceStory WithSchedule(Service job, Api.Ext.ScheduleStatus schedule)
+    {
+        string plan =
+            JobSchedule.IsPaused(job.Spec.Annotations)
+                ? $"The schedule is paused. Continue it with \"swarmctl service update {job.Spec.Annotations.Name} --cron-resume\""
+            : schedule.Next is { } next ? $"The next run starts at {ScheduleRecords.Format(next)}"
+            : "The leader has planned no run";
+        return this with { Summary = $"{Summary}. {plan}", Schedule = schedule };
     }
 
     /// <summary>Gets the first reason why the service does not converge, in one line. Empty if there is none.</summary>
@@ -170,11 +184,11 @@ public sealed record ServiceStory(
             };
     }
 
-    private static string Summarize(Service service, ServiceProgress progress, DateTimeOffset now)
+    private static string Summarize(Service service, ServiceProgress progress)
     {
         if (service.IsJob())
         {
-            return SummarizeJob(service, progress, now);
+            return SummarizeJob(service, progress);
         }
 
         string update = progress.Phase switch
@@ -188,16 +202,15 @@ public sealed record ServiceStory(
         return $"{progress.Running} of {Tasks(progress.Desired)}{update}";
     }
 
-    private static string SummarizeJob(Service job, ServiceProgress progress, DateTimeOffset now)
+    private static string SummarizeJob(Service job, ServiceProgress progress)
     {
         string count = progress.Desired == 1 ? "1 task has" : $"{progress.Desired} tasks have";
         string run =
             JobRuns.HasStarted(job) ? $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}"
             : JobRuns.HasCompletedBeforeBackup(job) ? "the job was complete when its backup was made"
             : "the job has not started its first run";
-        return JobSchedule.Find(job.Spec)?.GetNext(now) is { } next
-                ? string.Create(CultureInfo.InvariantCulture, $"{run}. The next run starts at {next:yyyy-MM-dd HH:mm:ss} UTC")
-            : JobRuns.HasStarted(job) ? run
+        return JobRuns.HasStarted(job) || JobSchedule.Has(job.Spec)
+            ? run
             : $"{run}. Start it with \"swarmctl service update {job.Spec?.Annotations?.Name} --force\"";
     }
 

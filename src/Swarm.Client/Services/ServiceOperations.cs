@@ -284,6 +284,11 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<Service>? services =
             StartOrder.GetServices(service.Spec.Annotations).Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        if (JobSchedule.Has(service.Spec))
+        {
+            return story.WithSchedule(service, (await ReadHistoryAsync(service, cancellationToken)).Schedule);
+        }
+
         if (ScaledReplicas.FindRange(service.Spec) is not null)
         {
             ScalingStatus scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling;
@@ -361,6 +366,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
                 {
                     ServiceRevisions.GetNamePrefix(service.Id),
                     ScalingRecords.GetName(service.Id),
+                    ScheduleRecords.GetName(service.Id),
                     ChangeRecords.GetNamePrefix(service.Id),
                 },
             },

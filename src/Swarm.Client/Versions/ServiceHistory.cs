@@ -8,9 +8,10 @@ namespace Swarm.Client;
 /// <summary>The specs that a service has now and had before. Immutable and thread-safe.</summary>
 public sealed class ServiceHistory
 {
-    private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions, ScalingStatus scaling)
+    private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions, ScalingStatus scaling, ScheduleStatus schedule)
     {
         Scaling = scaling;
+        Schedule = schedule;
         Service = service;
         Revisions = revisions;
         Current = ServiceRevisions.FindCurrent(service, revisions)?.Number ?? 0;
@@ -34,6 +35,9 @@ public sealed class ServiceHistory
 
     /// <summary>Gets the last decisions and the problem of automatic scaling. Decisions are not revisions. Do not change them.</summary>
     public ScalingStatus Scaling { get; }
+
+    /// <summary>Gets the next time of a job with a schedule, and what became of its last times. Empty for other services. Do not change it.</summary>
+    public ScheduleStatus Schedule { get; }
 
     /// <summary>Reads the history from stored objects.</summary>
     /// <param name="service">The service.</param>
@@ -62,7 +66,8 @@ public sealed class ServiceHistory
         }
 
         ScalingStatus scaling = ScalingRecords.Read(Array.Find(all, r => ScalingRecords.GetServiceId(r) == service.Id));
-        return new ServiceHistory(service, revisions, scaling);
+        ScheduleStatus schedule = ScheduleRecords.Read(Array.Find(all, r => ScheduleRecords.GetJobId(r) == service.Id));
+        return new ServiceHistory(service, revisions, scaling, schedule);
     }
 
     /// <summary>Finds a revision.</summary>

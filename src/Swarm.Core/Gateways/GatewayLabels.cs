@@ -50,6 +50,21 @@ public static class GatewayLabels
     public const string Certificate = Prefix + "certificate";
 
     /// <summary>
+    /// More host names, separated by commas, for example <c>www.shop.example</c>. Their requests get a permanent redirect to the first name
+    /// of <see cref="Host"/>. They get certificates like the other names. Default: none.
+    /// </summary>
+    public const string RedirectFrom = Prefix + "redirect-from";
+
+    /// <summary>
+    /// The time without data in both directions after which the gateway ends a request or a stream, for example <c>90s</c> or <c>5m</c>.
+    /// From 1 second to 24 days. Default: no timeout.
+    /// </summary>
+    public const string Timeout = Prefix + "timeout";
+
+    /// <summary>The maximum size of the body of a request, for example <c>10MiB</c>. Larger requests get status 413. Default: no limit.</summary>
+    public const string MaxBody = Prefix + "max-body";
+
+    /// <summary>
     /// If a container does not publish its <see cref="Port"/>, its node opens a free port that leads there. The value <c>false</c> prevents
     /// this, for gateways that share a network with the containers. Default: <c>true</c>.
     /// </summary>

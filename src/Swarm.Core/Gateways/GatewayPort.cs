@@ -43,6 +43,17 @@ internal static class GatewayPort
         }
 
         IEnumerable<PortConfig> ports = (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
+        if (
+            bool.TryParse(LabelValues.Find(service, GatewayLabels.Sticky), out bool isSticky)
+            && isSticky
+            && Select(ports, LabelValues.Find(service, GatewayLabels.Port))
+                is { PublishMode: PortConfig.Types.PublishMode.Ingress } balanced
+        )
+        {
+            // The routing mesh would select another task for each connection.
+            return balanced.TargetPort;
+        }
+
         if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
         {
             return ports.Any() ? 0
@@ -52,5 +63,13 @@ internal static class GatewayPort
 
         uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);
         return ports.Any(p => p.TargetPort == number || p.PublishedPort == number) ? 0 : number;
+    }
+
+    private static PortConfig? Select(IEnumerable<PortConfig> ports, string? label)
+    {
+        int? number = label is null ? null : LabelValues.ParseNumber(label, ushort.MaxValue);
+        return ports.FirstOrDefault(p =>
+            label is null || p.Name.Equals(label, StringComparison.OrdinalIgnoreCase) || p.TargetPort == number
+        ) ?? ports.FirstOrDefault(p => p.PublishedPort == number);
     }
 }

@@ -35,14 +35,19 @@ internal static class LabelReader
             published = new PublishedService(
                 service.Id,
                 annotations.Name,
-                string.Join(',', SplitHosts(labels)),
+                string.Join(',', SplitHosts(labels, GatewayLabels.Host).Concat(SplitHosts(labels, GatewayLabels.RedirectFrom))),
                 RemoveEmptySegments(Get(labels, GatewayLabels.Path) ?? ""),
                 Get(labels, GatewayLabels.Port),
                 Get(labels, GatewayLabels.Protocol),
                 IsTrue(labels, GatewayLabels.StripPath),
                 IsTrue(labels, GatewayLabels.Sticky),
                 Get(labels, GatewayLabels.Certificate)
-            );
+            )
+            {
+                RedirectedHosts = string.Join(',', SplitHosts(labels, GatewayLabels.RedirectFrom)),
+                Timeout = ParseTimeout(Get(labels, GatewayLabels.Timeout)),
+                MaxBody = LabelValues.ParseSize(Get(labels, GatewayLabels.MaxBody)),
+            };
         }
 
         return published is not null;
@@ -70,9 +75,10 @@ internal static class LabelReader
                 ? null
                 : name switch
                 {
-                    GatewayLabels.Host => SplitHosts(labels).FirstOrDefault(static h => !IsHost(h)) is { } wrong
-                        ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}"
-                        : null,
+                    GatewayLabels.Host => FindWrongHost(SplitHosts(labels, name)),
+                    GatewayLabels.RedirectFrom => FindWrongRedirect(labels),
+                    GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a time from 1s to 576h, for example 90s or 5m" : null,
+                    GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
                     GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
                     GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
                     GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
@@ -102,6 +108,9 @@ internal static class LabelReader
             GatewayLabels.StripPath,
             GatewayLabels.Sticky,
             GatewayLabels.Certificate,
+            GatewayLabels.RedirectFrom,
+            GatewayLabels.Timeout,
+            GatewayLabels.MaxBody,
             GatewayLabels.OpenPort,
         ];
 
@@ -109,8 +118,34 @@ internal static class LabelReader
 
     private static bool IsTrue(MapField<string, string> labels, string name) => bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
 
-    private static string[] SplitHosts(MapField<string, string> labels) =>
-        [.. Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
+    private static string? FindWrongHost(string[] hosts) =>
+        Array.Find(hosts, static h => !IsHost(h)) is { } wrong
+            ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}"
+            : null;
+
+    private static string? FindWrongRedirect(MapField<string, string> labels)
+    {
+        string[] hosts = SplitHosts(labels, GatewayLabels.Host);
+        string[] redirected = SplitHosts(labels, GatewayLabels.RedirectFrom);
+        if (hosts.Length == 0 || hosts[0].StartsWith('*'))
+        {
+            return $"the first name of {GatewayLabels.Host} is the target of the redirects. Set it, without *";
+        }
+
+        if (Array.Find(redirected, h => h.StartsWith('*') || hosts.Contains(h)) is { } wrong)
+        {
+            return $"'{wrong}' cannot be redirected. Use names without * that are not in {GatewayLabels.Host}";
+        }
+
+        return FindWrongHost(redirected);
+    }
+
+    // Timers support at most 2^31 milliseconds.
+    private static TimeSpan? ParseTimeout(string? text) =>
+        LabelValues.ParseDuration(text) is { } time && time >= TimeSpan.FromSeconds(1) && time <= TimeSpan.FromDays(24) ? time : null;
+
+    private static string[] SplitHosts(MapField<string, string> labels, string label) =>
+        [.. Get(labels, label)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
 
     private static string RemoveEmptySegments(string path) =>
         string.Concat(path.Split('/', StringSplitOptions.RemoveEmptyEntries).Select(static segment => "/" + segment));
@@ -158,7 +193,7 @@ internal static class LabelReader
     private static bool IsPort(string port) =>
         !port.TrimStart('-').All(char.IsAsciiDigit) || LabelValues.ParseNumber(port, ushort.MaxValue) > 0;
 
-    private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ");
+    private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ;%\\");
 }
 
 /// <summary>How a gateway publishes a service. Two equal values lead to the same routes. Immutable.</summary>
@@ -183,6 +218,15 @@ internal sealed record PublishedService(
     string? Certificate = null
 )
 {
+    /// <summary>Gets the names in <see cref="Hosts"/> that only redirect to the first name, separated by commas.</summary>
+    public string RedirectedHosts { get; init; } = "";
+
+    /// <summary>Gets the value of <see cref="GatewayLabels.Timeout"/>. Null for no timeout.</summary>
+    public TimeSpan? Timeout { get; init; }
+
+    /// <summary>Gets the value of <see cref="GatewayLabels.MaxBody"/> in bytes. Null for no limit.</summary>
+    public long? MaxBody { get; init; }
+
     /// <summary>Gets each host name once. Empty for all host names.</summary>
     public IEnumerable<string> GetHosts() => Hosts.Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal);
 }

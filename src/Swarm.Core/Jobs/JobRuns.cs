@@ -55,7 +55,7 @@ public static class JobRuns
         spec?.ReplicatedJob is not null && LabelValues.Find(spec.Annotations, OnRequestLabel) is not null;
 
     /// <summary>Gets whether the creation and each change of a job start a run. Other jobs wait for their schedule or for a request.</summary>
-    internal static bool StartsOnChange(ServiceSpec spec) => JobSchedule.Find(spec) is null && !StartsOnRequest(spec);
+    internal static bool StartsOnChange(ServiceSpec spec) => !JobSchedule.Has(spec) && !StartsOnRequest(spec);
 
     /// <summary>Gets the number of the current run of a job.</summary>
     /// <param name="service">The service.</param>

@@ -13,7 +13,7 @@ public sealed class JobSchedule
 {
     /// <summary>
     /// The label with the cron expression: minute, hour, day of the month, month and day of the week. Macros such as <c>@daily</c> are also
-    /// valid. A field for seconds is not.
+    /// valid. A field for seconds is not. As in a crontab, the day of the month or the day of the week is enough if neither begins with *.
     /// </summary>
     internal const string ExpressionLabel = "swarm.ext.v1.cron";
 
@@ -28,6 +28,9 @@ public sealed class JobSchedule
     /// <summary>The label with the number of seconds that a run can start too late. After this time, it is skipped. Default: 300.</summary>
     internal const string DeadlineLabel = "swarm.ext.v1.cron-deadline";
 
+    /// <summary>The label that pauses the schedule: <c>true</c> or <c>false</c> (default).</summary>
+    internal const string PausedLabel = "swarm.ext.v1.cron-paused";
+
     /// <summary>The default deadline: 5 minutes.</summary>
     internal static readonly TimeSpan DefaultDeadline = TimeSpan.FromMinutes(5);
 
@@ -40,11 +43,12 @@ public sealed class JobSchedule
 
     private static readonly TimeSpan MinDeadline = TimeSpan.FromSeconds(1);
 
-    private static readonly string[] Labels = [ExpressionLabel, TimeZoneLabel, OverlapLabel, DeadlineLabel];
+    private static readonly string[] Labels = [ExpressionLabel, TimeZoneLabel, OverlapLabel, DeadlineLabel, PausedLabel];
 
-    private readonly CronExpression _times;
+    // A time is planned if one of the expressions has it.
+    private readonly CronExpression[] _times;
 
-    private JobSchedule(string expression, CronExpression times, TimeZoneInfo zone, JobOverlap overlap, TimeSpan deadline)
+    private JobSchedule(string expression, CronExpression[] times, TimeZoneInfo zone, JobOverlap overlap, TimeSpan deadline)
     {
         Expression = expression;
         _times = times;
@@ -78,6 +82,52 @@ public sealed class JobSchedule
         return TryRead(spec.Annotations, out JobSchedule? schedule, out _) ? schedule : null;
     }
 
+    /// <summary>Gets whether a job has a schedule, even if this machine cannot read it.</summary>
+    internal static bool Has(ServiceSpec? spec) => JobRuns.IsJob(spec) && LabelValues.Find(spec!.Annotations, ExpressionLabel) is not null;
+
+    /// <summary>Gets the expression and the time zone of a job in words, even if this machine does not know the time zone.</summary>
+    /// <param name="spec">The spec of the service, or null.</param>
+    /// <returns>For example "30 3 * * * (Europe/Vienna)". Empty if the service is not a job, or has no schedule.</returns>
+    public static string Describe(ServiceSpec? spec) =>
+        Has(spec) ? $"{spec!.Annotations.Labels[ExpressionLabel]} ({LabelValues.Find(spec.Annotations, TimeZoneLabel) ?? "UTC"})" : "";
+
+    /// <summary>Gets whether the schedule of a job is paused.</summary>
+    /// <param name="annotations">The annotations of the job, or null.</param>
+    /// <returns>True if planned times start no runs.</returns>
+    public static bool IsPaused(Annotations? annotations) => LabelValues.Find(annotations, PausedLabel) == "true";
+
+    /// <summary>
+    /// Pauses or continues the schedule of a job. A run that has started goes on. The planned times of the pause never run. Deployments of
+    /// stacks and programs keep the pause.
+    /// </summary>
+    /// <param name="annotations">The annotations of the job. They change.</param>
+    /// <param name="isPaused">True to pause, false to continue.</param>
+    public static void SetPaused(Annotations annotations, bool isPaused)
+    {
+        ArgumentNullException.ThrowIfNull(annotations);
+        if (isPaused)
+        {
+            annotations.Labels[PausedLabel] = "true";
+        }
+        else
+        {
+            annotations.Labels.Remove(PausedLabel);
+        }
+    }
+
+    /// <summary>Gets the spec that a deployment writes: it keeps a pause, unless it sets the label itself.</summary>
+    internal static ServiceSpec KeepPause(ServiceSpec requested, ServiceSpec? stored)
+    {
+        if (!IsPaused(stored?.Annotations) || !Has(requested) || requested.Annotations.Labels.ContainsKey(PausedLabel))
+        {
+            return requested;
+        }
+
+        Annotations annotations = requested.Annotations.Clone();
+        SetPaused(annotations, isPaused: true);
+        return requested.WithAnnotations(annotations);
+    }
+
     /// <summary>Validates the schedule of a service.</summary>
     /// <param name="spec">The spec of the service.</param>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
@@ -93,6 +143,10 @@ public sealed class JobSchedule
             $"the label {first} is only for jobs: use the mode replicated-job or global-job, or remove the label"
         );
         LabelValues.Require(first == ExpressionLabel, $"the label {first} needs the label {ExpressionLabel} with a cron expression");
+        LabelValues.Require(
+            LabelValues.Find(spec.Annotations, PausedLabel) is null or "true" or "false",
+            $"the label {PausedLabel} must be true or false"
+        );
         if (!TryRead(spec.Annotations, out _, out string? error))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
@@ -130,6 +184,7 @@ public sealed class JobSchedule
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
         }
 
+        SetPaused(labels, IsPaused(annotations));
         Remove(annotations);
         foreach ((string label, string value) in labels.Labels)
         {
@@ -162,26 +217,34 @@ public sealed class JobSchedule
     /// <summary>Gets the next planned time.</summary>
     /// <param name="after">The result is later than this time.</param>
     /// <returns>The time in UTC. Null if there is none.</returns>
-    public DateTimeOffset? GetNext(DateTimeOffset after) => _times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime();
+    public DateTimeOffset? GetNext(DateTimeOffset after) =>
+        _times.Min(times => times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime());
 
-    private static bool TryRead(
+    /// <summary>Reads a schedule from labels.</summary>
+    /// <param name="annotations">The annotations of the job.</param>
+    /// <param name="schedule">The schedule.</param>
+    /// <param name="error">Why the labels are not valid.</param>
+    /// <param name="zone">The time zone to use instead of the one in the labels.</param>
+    internal static bool TryRead(
         Annotations annotations,
         [NotNullWhen(true)] out JobSchedule? schedule,
-        [NotNullWhen(false)] out string? error
+        [NotNullWhen(false)] out string? error,
+        TimeZoneInfo? zone = null
     )
     {
         schedule = null;
         string expression = LabelValues.Find(annotations, ExpressionLabel) ?? "";
         if (TryParse(expression) is not { } times)
         {
-            string problem = CountFields(expression) == 6 ? "has six fields, but a cron expression has five" : "is not a cron expression";
+            string problem =
+                SplitFields(expression).Length == 6 ? "has six fields, but a cron expression has five" : "is not a cron expression";
             error = $"\"{expression}\" {problem}: use minute, hour, day, month and weekday, such as \"30 3 * * *\", or @daily";
             return false;
         }
 
         string zoneName = LabelValues.Find(annotations, TimeZoneLabel) ?? "UTC";
-        TimeZoneInfo? zone = TimeZoneInfo.Utc;
-        if (zoneName != "UTC" && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out zone))
+        zone ??= zoneName == "UTC" ? TimeZoneInfo.Utc : null;
+        if (zone is null && !TimeZoneInfo.TryFindSystemTimeZoneById(zoneName, out zone))
         {
             error =
                 $"the time zone \"{zoneName}\" is unknown on this machine: "
@@ -189,7 +252,7 @@ public sealed class JobSchedule
             return false;
         }
 
-        if (times.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null)
+        if (Array.TrueForAll(times, static t => t.GetNextOccurrence(DateTimeOffset.UnixEpoch, TimeZoneInfo.Utc) is null))
         {
             error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
             return false;
@@ -224,9 +287,9 @@ public sealed class JobSchedule
         return true;
     }
 
-    private static int CountFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Length;
+    private static string[] SplitFields(string expression) => expression.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
 
-    private static CronExpression? TryParse(string expression)
+    private static CronExpression[]? TryParse(string expression)
     {
         // The parser calls itself for each value of a list. Without the limit, a long expression could end the program.
         if (string.IsNullOrWhiteSpace(expression) || expression.Length > MaxExpressionLength)
@@ -242,7 +305,12 @@ public sealed class JobSchedule
 
         try
         {
-            return CronExpression.Parse(expression, CronFormat.Standard);
+            // The library needs both the day and the weekday. In a crontab, one of them is enough: see crontab(5).
+            string[] parts = SplitFields(expression)
+                is [var minute, var hour, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
+                ? [$"{minute} {hour} {day} {month} *", $"{minute} {hour} * {month} {weekday}"]
+                : [expression];
+            return Array.ConvertAll(parts, static part => CronExpression.Parse(part, CronFormat.Standard));
         }
         catch (Exception)
         {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core;
@@ -14,15 +13,7 @@ internal static class AdvertisedAddress
     /// <summary>The engine label with the IP address from the options of a node. A node without such an address has no label.</summary>
     public const string Label = "swarm.ext.v1.advertised-address";
 
-    /// <summary>Gets the address of a node. A loopback address is used only if the session also comes from such an address.</summary>
+    /// <summary>Gets the address of a node. If <see cref="ReportedAddress"/> rejects the label, this is the source of its session.</summary>
     /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
-    public static string Get(Node node)
-    {
-        string source = node.Status?.Addr ?? "";
-        return
-            IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(Label), out IPAddress? address)
-            && (!IPAddress.IsLoopback(address) || (IPAddress.TryParse(source, out IPAddress? from) && IPAddress.IsLoopback(from)))
-            ? address.ToString()
-            : source;
-    }
+    public static string Get(Node node) => ReportedAddress.Select(node, Label);
 }

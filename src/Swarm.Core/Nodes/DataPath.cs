@@ -42,8 +42,5 @@ public static class DataPath
     /// <summary>Gets the address of a node for traffic between tasks.</summary>
     /// <param name="node">The node.</param>
     /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
-    internal static string GetAddress(Node node) =>
-        node.Description?.Engine is { } engine && engine.Labels.TryGetValue(AddressLabel, out string? address) && address.Length > 0
-            ? address
-            : node.Status?.Addr ?? "";
+    internal static string GetAddress(Node node) => ReportedAddress.Select(node, AddressLabel);
 }

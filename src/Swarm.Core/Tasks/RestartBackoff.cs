@@ -64,7 +64,7 @@ public static class RestartBackoff
             return false;
         }
 
-        return task.ObservedState() != TaskState.Running || now - (task.Status?.Timestamp.ToTime() ?? now) < RecoveredTime;
+        return task.ObservedState() != TaskState.Running || (now - (task.Status?.Timestamp.ToTime() ?? now)).Duration() < RecoveredTime;
     }
 
     /// <summary>Gets the time from the creation of a replacement task to its start.</summary>

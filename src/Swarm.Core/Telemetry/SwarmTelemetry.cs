@@ -28,6 +28,9 @@ public static class SwarmTelemetry
     /// <summary>The metrics and activities of the gRPC servers, in addition to those of ASP.NET Core.</summary>
     public const string RpcServer = "Swarm.Rpc.Server";
 
+    /// <summary>The metrics of the gateway.</summary>
+    public const string Gateway = "Swarm.Yarp";
+
     /// <summary>The metrics of overlay networks and DNS servers.</summary>
     public const string Networking = "Swarm.Networking";
 
@@ -39,7 +42,7 @@ public static class SwarmTelemetry
 
     /// <summary>Gets the names of all meters.</summary>
     /// <value>A new array for each call.</value>
-    public static string[] Meters => [Hosting, Agent, Docker, InProcess, Store, Raft, RpcServer, Networking];
+    public static string[] Meters => [Hosting, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
 
     /// <summary>Gets the names of all activity sources.</summary>
     /// <value>A new array for each call.</value>

@@ -113,6 +113,8 @@ internal sealed record CertificateRow(string Kind, string Name, DateTimeOffset? 
 
 /// <summary>The next run of a job.</summary>
 /// <param name="Service">The id of the job.</param>
-/// <param name="At">The planned time.</param>
+/// <param name="At">The planned time. Null if the schedule is paused, or if the leader cannot read it.</param>
 /// <param name="Schedule">The schedule, for example <c>0 3 * * *</c>.</param>
-internal sealed record NextRun(string Service, DateTimeOffset At, string Schedule);
+/// <param name="Problem">Why the job does not do its work, or null.</param>
+/// <param name="History">What became of the last planned times, newest first.</param>
+internal sealed record NextRun(string Service, DateTimeOffset? At, string Schedule, string? Problem, IReadOnlyList<string> History);

@@ -75,12 +75,18 @@ internal sealed class ClusterReader(SwarmClient client)
     {
         IReadOnlyList<Service> services = await client.Services.ListAsync(null, cancel);
         IEnumerable<NextRun> jobs =
-            from service in services
-            let schedule = JobSchedule.Find(service.Spec)
-            let next = schedule?.GetNext(now)
-            where next is not null
-            orderby next
-            select new NextRun(service.Id, next.GetValueOrDefault(), schedule!.Expression);
+            from resource in await ListAsync(ScheduleRecords.Kind, [], cancel)
+            join service in services on ScheduleRecords.GetJobId(resource) equals service.Id
+            let status = ScheduleRecords.Read(resource)
+            let next = JobSchedule.IsPaused(service.Spec.Annotations) ? null : status.Next.ToTime()
+            orderby status.Problem.Length == 0, next is null, next
+            select new NextRun(
+                service.Id,
+                next,
+                JobSchedule.Describe(service.Spec),
+                Texts.OrNull(status.Problem),
+                [.. status.History.Reverse().Select(ScheduleRecords.Describe)]
+            );
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
             .Concat((await ReadHostsAsync(null, cancel)).Where(static h => h.Kind == "host"))
             .OrderBy(static c => c.Problem is null)

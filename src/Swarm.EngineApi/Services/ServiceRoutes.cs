@@ -134,7 +134,10 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         List<string>? warnings = await AddDigestAsync(request, spec);
 
         // "docker service update" sends this parameter, and "docker stack deploy" does not.
-        spec = request.Query("registryAuthFrom").Length == 0 ? DeployedReplicas.Deploy(spec, stored.Spec) : spec;
+        spec =
+            request.Query("registryAuthFrom").Length == 0
+                ? DeployedReplicas.Deploy(JobSchedule.KeepPause(spec, stored.Spec), stored.Spec)
+                : spec;
         Rollback rollback = request.Query("rollback") switch
         {
             "" or "none" => Rollback.None,

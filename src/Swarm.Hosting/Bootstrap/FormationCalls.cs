@@ -12,7 +12,8 @@ namespace Swarm.Hosting;
 
 /// <summary>
 /// Requests and serves the state of peers. Both sides prove that they know the secret. Each proof contains the root certificate with which
-/// TLS verified the server, so a man in the middle cannot use it. Thread-safe.
+/// TLS verified the server, so a man in the middle cannot use it. It also contains a random value of each side, so it cannot be
+/// replayed. Thread-safe.
 /// </summary>
 internal sealed class FormationCalls(string secret, IRpcTransport transport, CertificateIssuer issuer, TimeProvider time)
 {
@@ -36,7 +37,7 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     /// <param name="credentials">The credentials of the server.</param>
     /// <param name="getState">Returns the state of this node, on any thread.</param>
     public ServerServiceDefinition Serve(NodeCredentialsSource credentials, Func<PeerStateResponse> getState) =>
-        Formation.BindService(new FormationService(this, credentials, getState, time));
+        Formation.BindService(new FormationService(this, credentials, getState, time, issuer.CreateTokenSecret()));
 
     /// <summary>Requests the state of several peers at the same time.</summary>
     /// <returns>One reply for each peer, in the same order.</returns>
@@ -63,11 +64,15 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
 
             ByteString nonce = ByteString.CopyFrom(issuer.CreateTokenSecret());
             await using IRpcConnection verified = Connect(RpcTrust.RootOnly(root), peer);
-            PeerStateResponse state = await new Formation.FormationClient(verified.Invoker).GetStateAsync(
-                new PeerStateRequest { Nonce = nonce, Proof = Prove(Caller, root, nonce) },
-                call
-            );
-            if (!IsProof(state.Proof, Server, root, nonce))
+            var client = new Formation.FormationClient(verified.Invoker);
+            var request = new PeerStateRequest
+            {
+                Nonce = nonce,
+                Challenge = (await client.GetRootAsync(new PeerRootRequest(), call)).Challenge,
+            };
+            request.Proof = Prove(Caller, root, request);
+            PeerStateResponse state = await client.GetStateAsync(request, call);
+            if (!IsProof(state.Proof, Server, root, request))
             {
                 return new PeerReply(peer, null, OtherSecret, IsMistake: true);
             }
@@ -102,7 +107,7 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
                 SwarmErrorCode.PermissionDenied => OtherSecret,
                 SwarmErrorCode.Unimplemented => "it is becoming a manager, or it runs without SwarmNodeOptions.Peers",
                 SwarmErrorCode.DeadlineExceeded => "no response in time",
-                _ => error.Message[..Math.Min(error.Message.Length, MaxProblemLength)].ReplaceLineEndings(" ").TrimEnd('.'),
+                _ => ForeignText.Clean(error.Message[..Math.Min(error.Message.Length, MaxProblemLength)]).TrimEnd('.'),
             },
             IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated
         );
@@ -110,37 +115,62 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     private IRpcConnection Connect(RpcTrust trust, string peer) =>
         transport.CreateConnector(trust).Connect(peer, SwarmRoleNames.CertificateAuthority);
 
-    private ByteString Prove(byte side, ByteString root, ByteString nonce)
+    private ByteString Prove(byte side, ByteString root, PeerStateRequest request)
     {
-        byte[] message = [side, .. SHA256.HashData(root.Span), .. nonce.Span];
+        byte[] message = [side, .. SHA256.HashData(root.Span), .. SHA256.HashData(request.Challenge.Span), .. request.Nonce.Span];
         return ByteString.CopyFrom(HMACSHA256.HashData(_key.Value, message));
     }
 
-    private bool IsProof(ByteString proof, byte side, ByteString root, ByteString nonce) =>
-        CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, nonce).Span);
+    private bool IsProof(ByteString proof, byte side, ByteString root, PeerStateRequest request) =>
+        CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, request).Span);
 
     private sealed class FormationService(
         FormationCalls calls,
         NodeCredentialsSource credentials,
         Func<PeerStateResponse> getState,
-        TimeProvider time
+        TimeProvider time,
+        byte[] challengeKey
     ) : Formation.FormationBase
     {
+        private static readonly TimeSpan ChallengeValidity = TimeSpan.FromSeconds(30);
+
         public override Task<PeerRootResponse> GetRoot(PeerRootRequest request, ServerCallContext context) =>
-            Task.FromResult(new PeerRootResponse { Root = credentials.Current!.RootPem });
+            Task.FromResult(
+                new PeerRootResponse { Root = credentials.Current!.RootPem, Challenge = CreateChallenge(time.GetTimestamp(), context) }
+            );
 
         // The caller proves first. So a stranger who calls receives nothing with which to test guesses.
         public override Task<PeerStateResponse> GetState(PeerStateRequest request, ServerCallContext context)
         {
             ByteString root = credentials.Current!.RootPem;
-            if (!calls.IsProof(request.Proof, Caller, root, request.Nonce))
+            if (!calls.IsProof(request.Proof, Caller, root, request))
             {
                 throw new SwarmException(SwarmErrorCode.PermissionDenied, "the caller did not prove that it knows the secret");
             }
 
+            if (!IsOwnChallenge(request.Challenge, context))
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the challenge is too old, or belongs to another connection");
+            }
+
             PeerStateResponse state = getState().Clone();
-            (state.Proof, state.Time) = (calls.Prove(Server, root, request.Nonce), Timestamp.FromDateTimeOffset(time.GetUtcNow()));
+            (state.Proof, state.Time) = (calls.Prove(Server, root, request), Timestamp.FromDateTimeOffset(time.GetUtcNow()));
             return Task.FromResult(state);
+        }
+
+        // The server stores no challenges, so strangers cannot fill its memory.
+        private ByteString CreateChallenge(long issued, ServerCallContext context)
+        {
+            byte[] stamp = BitConverter.GetBytes(issued);
+            byte[] message = [.. stamp, .. System.Text.Encoding.UTF8.GetBytes(context.GetCaller().RemoteAddress)];
+            return ByteString.CopyFrom([.. stamp, .. HMACSHA256.HashData(challengeKey, message)]);
+        }
+
+        private bool IsOwnChallenge(ByteString challenge, ServerCallContext context)
+        {
+            long issued = challenge.Length > sizeof(long) ? BitConverter.ToInt64(challenge.Span) : 0;
+            return CryptographicOperations.FixedTimeEquals(challenge.Span, CreateChallenge(issued, context).Span)
+                && time.GetElapsedTime(issued) < ChallengeValidity;
         }
     }
 }

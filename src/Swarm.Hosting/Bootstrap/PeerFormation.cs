@@ -18,6 +18,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 {
     // A DNS name often has only the addresses of the machines that run. Two of them must not create a cluster while the third is off.
     private const int MinDnsPeers = 3;
+    private const int MinDifferentCharacters = 8;
     private const string CannotJoin = "the cluster exists, but the node cannot join yet";
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
@@ -37,7 +38,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     /// <summary>Selects the addresses of a node that belongs to a cluster. Such a node also starts if it does not find its entry.</summary>
     public async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
     {
-        WarnWithoutVolume();
+        WarnAboutRisks();
         if (await TryUseOwnAddressesAsync(cancellationToken) is null && !context.Options.HasListenPort)
         {
             int port = Dependencies.Identity.LoadPort();
@@ -50,7 +51,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     /// <exception cref="SwarmException">The node cannot listen or use its directory, or the time limit has passed.</exception>
     public async Task<NodeCredentials?> JoinAsync(CancellationToken cancellationToken)
     {
-        WarnWithoutVolume();
+        WarnAboutRisks();
         TimeSpan timeout = context.Options.ClusterTimeout;
         using var limit = new CancellationTokenSource(timeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
@@ -269,8 +270,13 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
     }
 
-    private void WarnWithoutVolume()
+    private void WarnAboutRisks()
     {
+        if (context.Options.Secret!.Distinct().Count() is < MinDifferentCharacters and var count)
+        {
+            HostingLog.WeakSecret(context.Logger, count);
+        }
+
         if (Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path))
         {
             HostingLog.NoVolume(context.Logger, directory.Path);

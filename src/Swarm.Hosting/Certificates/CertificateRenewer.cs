@@ -26,7 +26,14 @@ internal sealed class CertificateRenewer(
     NodeTelemetry? telemetry = null
 )
 {
+    private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
+
     private ITimer? _timer;
+    private ITimer? _clockCheck;
+    private DateTimeOffset _due;
+
+    // The managers have issued a certificate that is not valid yet. Another one would not help.
+    private bool _isClockBehind;
     private CancellationToken _stopping;
     private Task _renewal = Task.CompletedTask;
     private bool _renewing;
@@ -47,16 +54,24 @@ internal sealed class CertificateRenewer(
     /// </summary>
     public Action<ByteString> RootReplacing { get; init; } = static _ => { };
 
+    /// <summary>Gets the function that finds a replacement for a certificate that is not valid now, without the managers. It can return null.</summary>
+    public Func<CancellationToken, Task<NodeCredentials?>> FindValid { get; init; } = static _ => Task.FromResult<NodeCredentials?>(null);
+
+    /// <summary>Gets or sets whether the certificate is not stored. Then the node renews it as soon as it has a session.</summary>
+    public bool IsTemporary { get; set; }
+
     public void Start(CancellationToken stopping)
     {
         _stopping = stopping;
         Schedule();
+        _clockCheck = mailbox.Time.CreateTimer(_ => mailbox.Post(CheckClock), null, ClockCheckPeriod, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Stops the timer and waits for a renewal in progress. Cancel the token of <see cref="Start"/> before.</summary>
     public Task StopAsync()
     {
         _timer?.Dispose();
+        _clockCheck?.Dispose();
         return _renewal;
     }
 
@@ -119,6 +134,8 @@ internal sealed class CertificateRenewer(
         TimeSpan wait =
             _failures > 0 ? RenewalSchedule.RetryAfter(_failures) : RenewalSchedule.Next(current.NotBefore, current.NotAfter, random) - now;
 
+        _due = now + wait;
+
         // Timers support at most 49 days. A longer delay is divided into steps.
         TimeSpan step = TimeSpan.FromDays(30);
         bool isLastStep = wait <= step;
@@ -130,7 +147,28 @@ internal sealed class CertificateRenewer(
         _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(isLastStep ? Renew : Schedule), null, wait, Timeout.InfiniteTimeSpan);
     }
 
-    private bool IsRenewalNeeded() => _renewalRequested || (_role is { } role && role != credentials.Current!.Role);
+    // Timers do not notice a step of the clock.
+    private void CheckClock()
+    {
+        if (_stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
+        _clockCheck!.Change(ClockCheckPeriod, Timeout.InfiniteTimeSpan);
+        if (IsInvalid() || (_failures == 0 && mailbox.Time.GetUtcNow() >= _due))
+        {
+            Renew();
+        }
+    }
+
+    private bool IsInvalid()
+    {
+        DateTimeOffset now = mailbox.Time.GetUtcNow();
+        return now >= credentials.Current!.NotAfter || (now < credentials.Current.NotBefore && !_isClockBehind);
+    }
+
+    private bool IsRenewalNeeded() => _renewalRequested || IsTemporary || (_role is { } role && role != credentials.Current!.Role);
 
     private void Renew()
     {
@@ -147,6 +185,12 @@ internal sealed class CertificateRenewer(
         try
         {
             using System.Diagnostics.Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.certificate.renew");
+            if (IsInvalid() && await FindValid(_stopping) is { } valid)
+            {
+                credentials.Replace(valid);
+                Renewed();
+            }
+
             NodeCredentials renewed = await enroller.RenewAsync(Pick, credentials, new JoinOptions(), _stopping);
             if (IsOutdated(renewed))
             {
@@ -155,6 +199,7 @@ internal sealed class CertificateRenewer(
             else
             {
                 Replace(WithNewestRoot(renewed));
+                (IsTemporary, _isClockBehind) = (false, mailbox.Time.GetUtcNow() < renewed.NotBefore);
                 telemetry?.Renewal("");
                 HostingLog.Renewed(logger, renewed.NotAfter);
             }

@@ -10,7 +10,8 @@ namespace Swarm.Hosting;
 /// has a leader.
 /// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
 /// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
-/// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have.
+/// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
+/// two managers. Or a service that the program declares cannot be written.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
@@ -88,9 +89,22 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         {
             yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
         }
+        else if (status.SessionManager.Length > 0 && status.MissingManagers > 0)
+        {
+            yield return $"only {status.Managers.Count - status.MissingManagers} of {status.Managers.Count} managers are reachable. Do not stop a manager now";
+        }
+        else if (status.SessionManager.Length > 0 && status.Managers.Count == 2)
+        {
+            yield return "the cluster has two managers, so it has no leader if one of them stops. Add a third manager, or demote one";
+        }
         else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.OwnAddress && m.Key != status.NodeId))
         {
             yield return "this node has not yet replaced the manager that had its address. Do not stop a manager now";
+        }
+
+        if (status.DeclarationProblem.Length > 0)
+        {
+            yield return status.DeclarationProblem;
         }
 
         if (status.AgentProblem.Length > 0)

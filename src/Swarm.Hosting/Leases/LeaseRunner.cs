@@ -150,7 +150,11 @@ internal sealed class LeaseRunner : IAsyncDisposable
                 _runs[stop.Name].RequestStop();
                 break;
             case LeaseOutput.Stop stop:
-                LeaseLog.LeaseLost(_logger, stop.Name, _problem.Length > 0 ? _problem : "another node holds the lease");
+                LeaseLog.LeaseLost(
+                    _logger,
+                    stop.Name,
+                    _problem.Length > 0 ? _problem : "this process was paused, its clock was set forward, or the lease has ended"
+                );
                 _runs[stop.Name].RequestStop();
                 break;
             case LeaseOutput.ReportOverdue overdue:

@@ -9,6 +9,7 @@ internal sealed class WorkLease(string name, LeaseTimes times)
     // The time at which the last successful request was sent. Null before the work has started for the first time.
     private DateTimeOffset? _renewed;
     private DateTimeOffset _retryAfter;
+    private DateTimeOffset _stopRequested;
     private Stage _stage;
 
     private enum Stage
@@ -47,9 +48,9 @@ internal sealed class WorkLease(string name, LeaseTimes times)
 
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
     public DateTimeOffset? NextDue =>
-        !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue
-            ? null
-            : renewed + (_stage == Stage.Stopping ? times.EndAfter : times.StopAfter);
+        !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
+        : _stage == Stage.Stopping ? GetOverdueTime(renewed)
+        : renewed + times.StopAfter;
 
     private bool IsInUse => IsRunning || _stage == Stage.Completed;
 
@@ -145,14 +146,21 @@ internal sealed class WorkLease(string name, LeaseTimes times)
         }
         else if (mustStop && _stage is Stage.Running or Stage.Lost)
         {
-            _stage = Stage.Stopping;
+            (_stage, _stopRequested) = (Stage.Stopping, now);
             outputs.Add(new LeaseOutput.Stop(name, isShutdown));
         }
 
-        if (_stage == Stage.Stopping && now >= renewed + times.EndAfter)
+        if (_stage == Stage.Stopping && now >= GetOverdueTime(renewed))
         {
             _stage = Stage.Overdue;
             outputs.Add(new LeaseOutput.ReportOverdue(name));
         }
+    }
+
+    // After a pause of the process, the stop request comes late. The work cannot have ignored it before.
+    private DateTimeOffset GetOverdueTime(DateTimeOffset renewed)
+    {
+        DateTimeOffset planned = renewed + times.StopAfter;
+        return (_stopRequested > planned ? _stopRequested : planned) + (times.EndAfter - times.StopAfter);
     }
 }

@@ -40,6 +40,9 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create
         : EntryKind.Join;
 
+    /// <summary>Gets whether the certificate of the last start is only in memory, because this manager has issued it itself.</summary>
+    public bool HasTemporaryCertificate { get; private set; }
+
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
     private JoinToken? Token => context.JoinToken.Length > 0 ? JoinToken.Parse(context.JoinToken) : null;
@@ -60,7 +63,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
     public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
     {
-        (_bootstrap, _isNewCluster) = (null, false);
+        (_bootstrap, _isNewCluster, HasTemporaryCertificate) = (null, false, false);
         if (Dependencies.ManagerState is { HasKeys: true })
         {
             // A locked node also reports its address.
@@ -88,7 +91,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
             known = _bootstrap.Node;
         }
 
-        if (known.NotAfter <= Now)
+        if (!IsValidNow(known))
         {
             known = await RenewExpiredAsync(known, cancellationToken);
         }
@@ -124,6 +127,15 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         context.Credentials.Replace(made.Node);
         return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
     }
+
+    /// <summary>Finds a certificate for a running node whose certificate is not valid now, for example because its clock was corrected.</summary>
+    /// <param name="store">The state of the running manager part, or null.</param>
+    /// <param name="cancellationToken">Cancels the call of an external authority.</param>
+    /// <returns>The stored certificate, or one that this manager has issued itself. Null if there is none.</returns>
+    public async Task<NodeCredentials?> FindValidAsync(StoreView? store, CancellationToken cancellationToken) =>
+        Dependencies.Identity.Load(null) is { } saved && IsValidNow(saved) ? saved
+        : store is not null && context.Current.Role == NodeRole.Manager ? await IssueFromLogAsync(context.Current, store, cancellationToken)
+        : null;
 
     // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
     public void DeleteIdentity()
@@ -247,7 +259,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
 
         // A manager with a log gets its new certificate from other managers, or issues it with the newest root in its log.
-        if (known.NotAfter <= Now && Dependencies.ManagerState is not { HasState: true })
+        if (!IsValidNow(known) && Dependencies.ManagerState is not { HasState: true })
         {
             known = ca.IssueCredentials(known.NodeId, NodeRole.Manager, known.Organization, SwarmDefaults.NodeCertificateExpiry, Now);
             Dependencies.Identity.Save(known);
@@ -281,12 +293,18 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         if (known.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true } state)
         {
             // The node starts without a session, and renews the certificate in the background. Its tasks continue in the meantime.
-            HostingLog.CertificateExpired(context.Logger, known.NodeId, known.NotAfter);
+            LogNotValid(known);
             return known;
         }
 
-        return await TryRenewAsync(known, cancellationToken)
-            ?? await RenewFromLogAsync(known, state.ReadStore(keys.Require()), cancellationToken);
+        if (await TryRenewAsync(known, cancellationToken) is { } renewed)
+        {
+            return renewed;
+        }
+
+        NodeCredentials? issued = await IssueFromLogAsync(known, state.ReadStore(keys.Require()), cancellationToken);
+        HasTemporaryCertificate = issued is not null;
+        return issued ?? known;
     }
 
     private async Task<NodeCredentials?> TryRenewAsync(NodeCredentials known, CancellationToken cancellationToken)
@@ -321,12 +339,12 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     // All managers may have been off for longer than their certificates are valid. Then no manager can renew certificates, but each manager
     // has the root key in its log.
-    private async Task<NodeCredentials> RenewFromLogAsync(NodeCredentials known, StoreView store, CancellationToken cancellationToken)
+    // The clock of this machine can also be wrong. So the stored certificate stays until the cluster has issued a new one.
+    private async Task<NodeCredentials?> IssueFromLogAsync(NodeCredentials known, StoreView store, CancellationToken cancellationToken)
     {
-        NodeCredentials renewed;
         try
         {
-            renewed = await ManagerCertificate.IssueAsync(
+            NodeCredentials issued = await ManagerCertificate.IssueAsync(
                 Dependencies.Issuer,
                 Dependencies.Manager.ExternalAuthority,
                 store,
@@ -334,20 +352,27 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 Now,
                 cancellationToken
             );
+            HostingLog.RenewedFromLog(context.Logger, known.NodeId, known.NotBefore, known.NotAfter, Now);
+            return issued;
         }
         catch (SwarmException e)
         {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"this manager's certificate expired at {known.NotAfter:u}, no other manager renewed it, and its log does not help: "
-                    + $"{e.Message.TrimEnd('.')}. Start the other managers first. If this does not help, run 'swarmctl node demote {known.NodeId}' "
-                    + "on another manager, empty the state directory and join again.",
-                e
-            );
+            HostingLog.NotRenewedFromLog(context.Logger, known.NodeId, known.NotBefore, known.NotAfter, e.Message.TrimEnd('.'));
+            return null;
         }
+    }
 
-        Dependencies.Identity.Save(renewed);
-        HostingLog.RenewedFromLog(context.Logger, known.NodeId, known.NotAfter);
-        return renewed;
+    private bool IsValidNow(NodeCredentials credentials) => credentials.NotBefore <= Now && Now < credentials.NotAfter;
+
+    private void LogNotValid(NodeCredentials known)
+    {
+        if (Now < known.NotBefore)
+        {
+            HostingLog.CertificateFromFuture(context.Logger, known.NodeId, known.NotBefore, Now);
+        }
+        else
+        {
+            HostingLog.CertificateExpired(context.Logger, known.NodeId, known.NotAfter);
+        }
     }
 }

@@ -62,6 +62,7 @@ internal sealed class NodeLife : IDisposable
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
+        telemetry.MissingManagers = () => _managers.Missing;
         telemetry.Agent = () => _agent.Agent;
         _controlApi = new ControlApiInvoker(context, () => _manager.ControlApi, _managers, telemetry);
         Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
@@ -279,6 +280,8 @@ internal sealed class NodeLife : IDisposable
         )
         {
             RootReplacing = _manager.ReplaceRootKey,
+            FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
+            IsTemporary = _entry.HasTemporaryCertificate,
             Renewed = () =>
             {
                 _agent.Agent?.ReopenSession();

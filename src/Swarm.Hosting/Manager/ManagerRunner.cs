@@ -207,6 +207,7 @@ internal sealed class ManagerRunner(
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
             LocalServices = manager.LocalServices,
             IsBlacklisted = manager.IsBlacklisted,
+            IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsLastCertificate = manager.IsLastCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
             Time = context.Time,

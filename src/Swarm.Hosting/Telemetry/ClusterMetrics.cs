@@ -6,6 +6,7 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Scheduler;
 using Swarm.Store;
+using HostStatus = Swarm.Api.Ext.HostStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Hosting;
@@ -101,6 +102,12 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "Replicas that scaling chose, for each service that scales by itself"
         );
         meter.CreateObservableGauge(
+            "swarm.cluster.host.certificate.remaining",
+            RemainingOfHosts,
+            "s",
+            "Time until the certificate of each host name expires"
+        );
+        meter.CreateObservableGauge(
             "swarm.cluster.problems",
             Problems,
             "{problem}",
@@ -116,6 +123,22 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
                 .Where(static s => ScaledReplicas.FindRange(s.Spec) is not null)
                 .Select(s => new Measurement<long>((long)s.Spec.Replicated.Replicas, [.. node(), new("service", s.Spec.Annotations.Name)]))
             : [];
+
+    private IEnumerable<Measurement<double>> RemainingOfHosts()
+    {
+        if (manager() is not { Writer.IsLeading: true } leader)
+        {
+            yield break;
+        }
+
+        foreach (HostStatus? host in leader.Writer.Committed.ResourcesByKind(HostRecords.Kind).Select(HostRecords.Read))
+        {
+            if (host?.ExpiresAt.ToTime() is { } end)
+            {
+                yield return new Measurement<double>((end - time.GetUtcNow()).TotalSeconds, [.. node(), new("host", host.Host)]);
+            }
+        }
+    }
 
     private IEnumerable<Measurement<long>> Problems() =>
         manager() is { Writer.IsLeading: true } leader
@@ -216,6 +239,21 @@ internal static class ClusterProblems
                     .All<Service>()
                     .Where(s => ScalingWrite.ReadStatus(state, s.Id).Problem.Length > 0)
                     .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name))
+            )
+            .Concat(
+                state
+                    .All<Service>()
+                    .Where(s =>
+                        s.IsJob() && ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(s.Id))).Problem.Length > 0
+                    )
+                    .Select(static s => new ClusterProblem("schedule", "", s.Spec.Annotations.Name))
+            )
+            .Concat(
+                state
+                    .ResourcesByKind(HostRecords.Kind)
+                    .Select(HostRecords.Read)
+                    .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
+                    .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 
 namespace Swarm.Hosting;
 
 /// <summary>
 /// Limits repeats of the same line in the log of a node. Some problems last for days, for example a machine that connects again and again,
-/// but belongs to another cluster. Thread-safe.
+/// but belongs to another cluster. Also removes control characters from each line. Thread-safe.
 /// </summary>
 /// <param name="inner">Creates the loggers of the host program.</param>
 /// <param name="time">The clock.</param>
@@ -38,16 +39,19 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
             Func<TState, Exception?, string> formatter
         )
         {
+            // Many lines contain the errors, names and certificates of other machines.
+            string Format(TState values, Exception? error) => ForeignText.Clean(formatter(values, error));
+
             if (logLevel < LogLevel.Information || !inner.IsEnabled(logLevel))
             {
-                inner.Log(logLevel, eventId, state, exception, formatter);
+                inner.Log(logLevel, eventId, state, exception, Format);
                 return;
             }
 
             LineUse use = lines.Use($"{eventId.Id} {formatter(state, exception)}");
             if (use != LineUse.Hidden)
             {
-                inner.Log(logLevel, eventId, state, exception, formatter);
+                inner.Log(logLevel, eventId, state, exception, Format);
             }
 
             if (use == LineUse.LastOfMany)

@@ -27,6 +27,9 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>The reason why the manager part is not running although the node must be a manager. Otherwise empty.</summary>
     public volatile string ManagerProblem = "";
 
+    /// <summary>The reason why the declared services are not written yet. Otherwise empty.</summary>
+    public volatile string DeclarationProblem = "";
+
     // The start of a task can include the download of an image.
     private static readonly InstrumentAdvice<double> StartDurations = new()
     {
@@ -83,6 +86,9 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>Gets or sets a function that returns the addresses of all managers by the ids of their nodes.</summary>
     public Func<IReadOnlyDictionary<string, string>> ManagerAddresses { get; set; } =
         static () => ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>Gets or sets a function that returns how many managers are not reachable, or cannot vote yet.</summary>
+    public Func<int> MissingManagers { get; set; } = static () => 0;
 
     /// <summary>Gets or sets a function that returns the agent. Null if there is none.</summary>
     public Func<SwarmAgent?> Agent { get; set; } = static () => null;
@@ -150,6 +156,8 @@ internal sealed class NodeTelemetry : IDisposable
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = Volatile.Read(ref _executors),
             ExpectedManagers = CountExpectedManagers(options),
+            MissingManagers = MissingManagers(),
+            DeclarationProblem = DeclarationProblem,
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
     }

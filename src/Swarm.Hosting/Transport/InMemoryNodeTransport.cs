@@ -28,6 +28,7 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
                 var listen = new InMemoryListenOptions
                 {
                     IsBlacklisted = options.IsBlacklisted,
+                    IsWorker = options.IsWorker,
                     IsLastCertificate = options.IsLastCertificate,
                     WorkerClientRole = options.WorkerClientRole,
                 };

@@ -114,7 +114,7 @@ internal sealed class ServiceDeclaration
 
         // This counter shows how often an operator has forced a run. Another value would start a run.
         TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
-        ServiceSpec deployed = DeployedReplicas.Deploy(CreateSpec(start), stored);
+        ServiceSpec deployed = JobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
         (stored.Annotations, stored.Task, stored.Endpoint) = (deployed.Annotations, task, Spec.Endpoint);
         (stored.Update, stored.Rollback) = (Spec.Update, Spec.Rollback);
         switch (Spec.ModeCase)

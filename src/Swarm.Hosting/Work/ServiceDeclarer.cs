@@ -41,18 +41,13 @@ internal sealed class ServiceDeclarer(
             }
             catch (SwarmException e)
             {
-                string reason = Specs.SpecErrors.Explain(e);
-                var error = new SwarmException(e.Code, $"cannot create the declared service '{declaration.Name}': {reason}", e)
-                {
-                    Reason = e.Reason,
-                    Arguments = e.Arguments,
-                };
-                if (e.Code != SwarmErrorCode.NotFound)
+                SwarmException error = Explain(declaration, e);
+                if (e.Code is not (SwarmErrorCode.NotFound or SwarmErrorCode.InvalidArgument or SwarmErrorCode.AlreadyExists))
                 {
                     throw error;
                 }
 
-                // An operator must first create a secret, config or network. The other services do not need it.
+                // An operator must first create a secret, or free a port or a host name. The other services do not need it.
                 missing ??= error;
             }
         }
@@ -65,17 +60,22 @@ internal sealed class ServiceDeclarer(
         }
     }
 
-    /// <summary>
-    /// Gets whether the services can be written later without a change of the program: the cluster has no leader yet, or a service needs a
-    /// secret, config or network that does not exist yet.
-    /// </summary>
-    public static bool CanSucceedLater(SwarmException error) =>
-        error.Code
-            is SwarmErrorCode.NotFound
-                or SwarmErrorCode.Unavailable
-                or SwarmErrorCode.NotLeader
-                or SwarmErrorCode.OutcomeUnknown
-                or SwarmErrorCode.DeadlineExceeded;
+    /// <summary>Finds the mistakes that do not depend on the state of the cluster. Only they end the start of the host.</summary>
+    /// <exception cref="SwarmException">A declaration is not valid.</exception>
+    public void Validate()
+    {
+        foreach (ServiceDeclaration declaration in declarations)
+        {
+            try
+            {
+                Specs.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
+            }
+            catch (SwarmException e)
+            {
+                throw Explain(declaration, e);
+            }
+        }
+    }
 
     /// <summary>
     /// Writes the declared services after the start of the node. An error cannot end the start of the host any longer. So this method logs
@@ -91,18 +91,21 @@ internal sealed class ServiceDeclarer(
             try
             {
                 await DeclareAsync(node.Client.Services, cancellationToken);
-                return;
+                break;
             }
             catch (Exception e)
             {
                 // A call can also be cancelled because the manager part has stopped.
                 cancellationToken.ThrowIfCancellationRequested();
                 wait = delay.Next();
+                node.DeclarationProblem = e.Message;
                 DeclarationLog.NotDeclared(logger, e.Message, GoDuration.Format(wait));
             }
 
             await Task.Delay(wait, time, cancellationToken);
         }
+
+        node.DeclarationProblem = "";
 
         EndStart();
     }
@@ -141,6 +144,13 @@ internal sealed class ServiceDeclarer(
                 break;
         }
     }
+
+    private static SwarmException Explain(ServiceDeclaration declaration, SwarmException error) =>
+        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Specs.SpecErrors.Explain(error)}", error)
+        {
+            Reason = error.Reason,
+            Arguments = error.Arguments,
+        };
 
     private static async Task<Service?> FindAsync(ServiceOperations services, string name, CancellationToken cancellationToken) =>
         await services.ListAsync(new() { Names = { name } }, cancellationToken) is [{ } service, ..] ? service : null;

@@ -17,6 +17,9 @@ internal sealed class BlacklistPruning : IController
     /// <summary>The time from the expiry of a certificate to its removal from the list: 7 days.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromDays(7);
 
+    // If the clock is ahead, a revoked certificate would work again after the clock was corrected. Wrong clocks rarely last this long.
+    private static readonly TimeSpan ClockTrustDelay = TimeSpan.FromDays(1);
+
     private const string TimerKey = "next";
 
     private readonly WorkQueue<string> _work = new();
@@ -53,6 +56,7 @@ internal sealed class BlacklistPruning : IController
         foreach ((string node, BlacklistedCertificate certificate) in cluster.BlacklistedCertificates)
         {
             DateTimeOffset? end = certificate.Expiry.ToTime()?.After(Grace);
+            end = end < context.Time.Since + ClockTrustDelay ? context.Time.Since + ClockTrustDelay : end;
             if (end is null || end > context.Now)
             {
                 left.Add(node, certificate);

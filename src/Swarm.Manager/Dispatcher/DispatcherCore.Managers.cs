@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Store;
@@ -11,6 +12,10 @@ internal sealed partial class DispatcherCore
     // Only the leader has a directory.
     private NodeDirectory? _directory;
     private long _lostInEarlierTerms;
+    private IReadOnlyList<WeightedPeer> _managers = [];
+
+    // Only the leader knows which managers are reachable.
+    private IReadOnlyList<string> _missingAtLeader = [];
 
     /// <summary>True if another manager can be the leader. This manager then keeps its sessions while it has contact with a leader.</summary>
     public bool CanFollow { get; set; }
@@ -24,6 +29,7 @@ internal sealed partial class DispatcherCore
         StopLeading();
         _reports.Stop();
         OnReset(view, now);
+        SetMissingAtLeader([]);
         DisconnectSilentNodes(now);
         (_isServing, _directory) = (true, new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now));
         foreach (NodeSession session in _sessions.Connected.ToArray())
@@ -93,7 +99,15 @@ internal sealed partial class DispatcherCore
         {
             _outputs.Send(
                 stream,
-                new ServedNodeChangesResponse { Index = index, MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) } }
+                new ServedNodeChangesResponse
+                {
+                    Index = index,
+                    MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) },
+                    MissingManagerIds =
+                    {
+                        _managers.Where(static m => m.Weight == ManagerStatusList.MissingWeight).Select(static m => m.Peer.NodeId),
+                    },
+                }
             );
             Disconnect(directory.OnReport(NodeDirectory.OwnLink, [], _view, now), now);
         }
@@ -121,6 +135,7 @@ internal sealed partial class DispatcherCore
     public void OnLinkResponse(ServedNodeChangesResponse response, ulong index, DateTimeOffset now)
     {
         Disconnect(response.MovedNodeIds, now);
+        SetMissingAtLeader(response.MissingManagerIds);
         _isServing |= _reports.OnResponse(response.Index, index, now);
     }
 
@@ -143,6 +158,25 @@ internal sealed partial class DispatcherCore
         {
             StopServing(NoLeader());
         }
+    }
+
+    private void SetMissingAtLeader(IReadOnlyList<string> nodeIds)
+    {
+        if (!nodeIds.SequenceEqual(_missingAtLeader))
+        {
+            _missingAtLeader = nodeIds;
+            SendManagers();
+        }
+    }
+
+    private void SendManagers()
+    {
+        _sessions.SetManagers([
+            .. _managers.Select(m =>
+                _missingAtLeader.Contains(m.Peer.NodeId) ? new WeightedPeer { Peer = m.Peer, Weight = ManagerStatusList.MissingWeight } : m
+            ),
+        ]);
+        _sessions.RefreshAll(_view);
     }
 
     private void Report(NodeSession session, DateTimeOffset now)

@@ -77,8 +77,8 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <summary>Sets the managers that nodes can connect to, and sends them to all nodes.</summary>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers)
     {
-        _sessions.SetManagers(managers);
-        _sessions.RefreshAll(_view);
+        _managers = managers;
+        SendManagers();
     }
 
     /// <summary>Processes committed changes.</summary>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -20,8 +21,44 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
     /// <summary>Gets whether a gateway can respond to the challenges of the authority.</summary>
     public bool IsAnyConnected => Volatile.Read(ref _connected) > 0;
 
-    /// <summary>Gets or sets what is called, on any thread, after a gateway has connected or disconnected.</summary>
+    /// <summary>Gets or sets what is called, on any thread, after a gateway has connected or disconnected, and after a request for a renewal.</summary>
     public Action? Changed { get; set; }
+
+    public override async Task<HostStatus> Renew(RenewHostRequest request, ServerCallContext context)
+    {
+        HostStatus requested = await writer.SubmitAsync<HostStatus>(
+            "RenewHost",
+            tx =>
+            {
+                Resource? stored = tx.GetByName<Resource>(HostRecords.GetName(request.Host.ToLowerInvariant().TrimEnd('.')));
+                HostStatus status = HostRecords.Read(stored)
+                    ?? throw new SwarmException(
+                        SwarmErrorCode.NotFound,
+                        $"no service has the host name {request.Host}. 'swarmctl host ls' shows all names"
+                    );
+                if (status.NextAttemptAt is null)
+                {
+                    string reason =
+                        status.Source == HostStatus.Types.Source.Automatic
+                            ? status.Problem
+                            : $"its service has the label {GatewayLabels.Certificate}";
+                    throw new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"the cluster cannot request a certificate for {status.Host}: {reason}"
+                    );
+                }
+
+                status.IsRenewalRequested = true;
+                status.Failure = null;
+                status.NextAttemptAt = tx.Now;
+                tx.Update(stored!.WithPayload(Any.Pack(status)));
+                return _ => status;
+            },
+            context.CancellationToken
+        );
+        Changed?.Invoke();
+        return requested;
+    }
 
     public override async Task Follow(
         FollowHostsRequest request,

@@ -25,7 +25,7 @@ internal sealed class HostKeeper(
 ) : IReactor, IAsyncDisposable
 {
     // Timers do not notice a change of the clock.
-    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     private readonly HostPlanner _planner = new();
     private readonly CancellationTokenSource _stop = new();
@@ -137,7 +137,15 @@ internal sealed class HostKeeper(
         _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostSecrets.Prefix).Any();
         foreach (HostStatus status in plan.Where(s => !s.Equals(Find(state, s.Host))))
         {
-            await WriteAsync(tx => Put(tx, status));
+            // A request for a renewal can arrive after the plan was made. It causes the next plan.
+            HostStatus? planned = Find(state, status.Host);
+            await WriteAsync(tx =>
+            {
+                if (Equals(planned, Find(tx, status.Host)))
+                {
+                    Put(tx, status);
+                }
+            });
         }
 
         HashSet<string> names = [.. plan.Select(static s => HostRecords.GetName(s.Host))];
@@ -209,6 +217,7 @@ internal sealed class HostKeeper(
         HostStatus? status = Find(writer.Committed, host);
         FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(before, authority, result with { Error = error }, now);
         status?.Failure = failure;
+        status?.IsRenewalRequested &= failure is not null;
         await WriteAsync(tx =>
         {
             // A certificate with wrong times is better than none, but must not replace a valid certificate.

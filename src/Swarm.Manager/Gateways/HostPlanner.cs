@@ -186,8 +186,10 @@ internal sealed class HostPlanner
         bool hasGateway
     )
     {
+        status.IsRenewalRequested = stored?.IsRenewalRequested == true;
+
         // If the certificate is from the future, the clock is wrong and the renewal would be late. The request reports this.
-        if (validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
+        if (!status.IsRenewalRequested && validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
         {
             status.NextAttemptAt = valid.RenewAt.ToTimestamp();
             return;

@@ -32,7 +32,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
-    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
         Service service = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
@@ -54,7 +54,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool open = fits && NodeRules.AcceptsTasks(node);
-        SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, now, Options);
+        SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, time, Options);
         bool free =
             step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
         if (!free || !open)

@@ -25,8 +25,8 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
     private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksBySlot(serviceId, key.Slot);
 
-    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
-        SlotPlanner.Plan(entry.Service, key, slot, mayReplace: true, head, now, Options);
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time) =>
+        SlotPlanner.Plan(entry.Service, key, slot, mayReplace: true, head, time, Options);
 
     private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)
     {

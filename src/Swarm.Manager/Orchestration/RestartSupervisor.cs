@@ -54,29 +54,25 @@ internal static class RestartSupervisor
         ClusterTask waiting,
         SlotTasks slot,
         IStoreReader head,
-        DateTimeOffset now,
+        ControllerTime time,
         OrchestrationOptions options
     )
     {
         ClusterTask? before = NewestExcept(waiting, slot);
         bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
-        DateTimeOffset made = waiting.CreatedAt();
-        if (made > now)
-        {
-            made = now; // The clock of another manager is ahead. This must not extend the delay.
-        }
+        DateTimeOffset made = time.GetStart(waiting.CreatedAt());
 
         // A new task that waited for another service replaces no task. So it has no restart delay.
         bool isFirst = before is null && RestartBackoff.GetRestarts(waiting) == 0 && StartGate.HasWaited(waiting);
         DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, RestartBackoff.GetDelay(waiting), updated, head));
-        if (due > now)
+        if (due > time.Now)
         {
             return due;
         }
 
         // Tasks that must stop have a desired state from COMPLETE on.
         return MayAnyRun(slot, TaskState.Complete, head)
-            ? PullBeforeStop.GetStopRequest(slot, made).After(options.OldTaskStopTimeout)
+            ? PullBeforeStop.GetStopRequest(slot, made, time).After(options.OldTaskStopTimeout)
             : due;
     }
 

@@ -115,7 +115,7 @@ internal abstract class ServiceOrchestrator : IController
     private protected abstract IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
 
     /// <summary>Decides the next change of a slot.</summary>
-    private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
+    private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time);
 
     /// <summary>Whether an update may replace the task of a slot now.</summary>
     private protected virtual bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => true;
@@ -308,7 +308,7 @@ internal abstract class ServiceOrchestrator : IController
     private bool TryReconcileSlot(IControllerContext context, ServiceEntry entry, SlotKey key)
     {
         SlotTasks slot = ReadSlot(context.Head, entry.Service.Id, key);
-        SlotDecision step = Plan(entry, key, slot, context.Head, context.Now);
+        SlotDecision step = Plan(entry, key, slot, context.Head, context.Time);
         if (step.Write is not null)
         {
             try
@@ -336,7 +336,7 @@ internal abstract class ServiceOrchestrator : IController
         }
 
         ClusterTask? main = MayUpdate(entry, key, context.Head) ? step.Main : null;
-        DateTimeOffset? due = _updates.CheckSlot(entry, key, slot, main, context.Head, context.Now);
+        DateTimeOffset? due = _updates.CheckSlot(entry, key, slot, main, context.Head, context.Time);
         entry.Set(key, step.Info, slot.All.Length > 0);
         _due.Set(new SlotAddress(entry.Service.Id, key), due is null || step.Due < due ? step.Due ?? due : due);
         entry.SlotsToCheck.Remove(key);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -69,6 +70,17 @@ internal static class TransactionExtensions
         if (restarts > 0 || waits || hasFirstSlot)
         {
             task.Annotations = CreateLabels(service, restarts, waits, hasFirstSlot);
+        }
+
+        long last = 0;
+        foreach (ClusterTask earlier in key.GetTasks(service, tx))
+        {
+            last = Math.Max(last, earlier.GetOrder());
+        }
+
+        if (last > tx.Now.ToDateTimeOffset().UtcTicks)
+        {
+            (task.Annotations ??= new Annotations()).Labels[TaskFacts.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
         if (JobRuns.StartsOnRequest(service.Spec))

@@ -145,4 +145,7 @@ internal sealed record SourceLoad(ScalingTarget Target, double Sum, int Measured
 {
     /// <summary>Gets whether there is a value, and no part of it is missing.</summary>
     public bool IsKnown => Measured > 0 && Missing == 0;
+
+    /// <summary>Gets how many of the missing tasks have only just started. Their values do not count yet.</summary>
+    public int Starting { get; init; }
 }

@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
+using Swarm.Orchestration.Work;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -12,6 +13,9 @@ namespace Swarm.Manager;
 internal sealed class LoadTable
 {
     private const int MaxErrorLength = 300;
+
+    // A program that starts is busy without any client. Kubernetes has the same default: --horizontal-pod-autoscaler-initial-readiness-delay.
+    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
 
     // Nodes report every 5 s.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(15);
@@ -137,12 +141,14 @@ internal sealed class LoadTable
     /// <param name="settings">The settings of the service.</param>
     /// <param name="running">The running tasks of the service.</param>
     /// <param name="silentNodes">The number of nodes that have not reported their connections.</param>
+    /// <param name="now">The current time.</param>
     /// <returns>The load, and the first error that a node has reported for a missing value.</returns>
     public (SourceLoad Load, string? Error) Read(
         ScalingTarget target,
         ScalingSettings settings,
         IReadOnlyList<ClusterTask> running,
-        int silentNodes
+        int silentNodes,
+        DateTimeOffset now
     )
     {
         if (target.Source == ScalingTarget.Connections)
@@ -170,12 +176,16 @@ internal sealed class LoadTable
             );
         }
 
-        (double sum, int measured) = (0, 0);
+        (double sum, int measured, int starting) = (0, 0, 0);
         string? error = null;
         foreach (ClusterTask task in running)
         {
             LoadValue? value = _values.TryGetValue($"{target.Source} {task.Id}", out var last) ? last.Value : null;
-            if (value is { Error.Length: 0 } && GetUnit(target, task) is > 0 and var unit)
+            if (target.Source == ScalingTarget.Cpu && (now - task.StatusAt()).Duration() < StartTime)
+            {
+                starting++;
+            }
+            else if (value is { Error.Length: 0 } && GetUnit(target, task) is > 0 and var unit)
             {
                 (sum, measured) = (sum + (value.Value / unit), measured + 1);
             }
@@ -185,7 +195,7 @@ internal sealed class LoadTable
             }
         }
 
-        return (new SourceLoad(target, sum, measured, running.Count - measured, false), error);
+        return (new SourceLoad(target, sum, measured, running.Count - measured, false) { Starting = starting }, error);
     }
 
     private SilentNodes Refresh(SilentNodes? known, NodeSets nodes, ulong? version)

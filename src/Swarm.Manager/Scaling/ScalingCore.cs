@@ -173,7 +173,10 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         ClusterTask[] tasks = [.. state.TasksByService(entry.Service.Id).Where(static t => t.DesiredState <= TaskState.Running)];
         ClusterTask[] running = [.. tasks.Where(static t => t.ObservedState() == TaskState.Running)];
         SortedSet<string> silent = settings.CountsConnections ? entry.Loads.FindSilent(_nodes) : [];
-        (SourceLoad Load, string? Error)[] loads = [.. settings.Targets.Select(t => entry.Loads.Read(t, settings, running, silent.Count))];
+        (SourceLoad Load, string? Error)[] loads =
+        [
+            .. settings.Targets.Select(t => entry.Loads.Read(t, settings, running, silent.Count, now)),
+        ];
         SetProblem(entry, FindProblem(tasks, loads, silent.Min is { } first ? state.Get<Node>(first) : null), state, now);
 
         // A step down could remove the tasks that work, and keep new tasks that fail.
@@ -287,7 +290,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
 
         foreach ((SourceLoad load, string? error) in loads.Where(static l => l.Load.Target.Source != ScalingTarget.Connections))
         {
-            if (error is not null || (load.Measured == 0 && (load.IsTotal || load.Missing > 0)))
+            if (error is not null || (load.Measured == 0 && (load.IsTotal || load.Missing > load.Starting)))
             {
                 return new(
                     load.Target.Source,

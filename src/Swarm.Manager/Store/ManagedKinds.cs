@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
@@ -41,5 +42,26 @@ internal static class ManagedKinds
         {
             return null;
         }
+    }
+
+    /// <summary>Creates a resource, or replaces its payload. The parameters are as for <see cref="EnsureExists"/>.</summary>
+    public static void Write(IStoreTransaction tx, string kind, string description, string name, IMessage payload)
+    {
+        if (tx.GetByName<Resource>(name) is { } stored)
+        {
+            tx.Update(stored.WithPayload(Any.Pack(payload)));
+            return;
+        }
+
+        EnsureExists(tx, kind, description);
+        tx.Create(
+            new Resource
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = name },
+                Kind = kind,
+                Payload = Any.Pack(payload),
+            }
+        );
     }
 }

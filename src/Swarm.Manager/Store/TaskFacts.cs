@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -11,6 +12,9 @@ internal static class TaskFacts
 {
     /// <summary>The status message of a task whose node no longer meets its constraints.</summary>
     public const string RejectionMessage = "task rejected by constraint enforcer";
+
+    /// <summary>The label with the result of <see cref="GetOrder"/>. A task has it only if an earlier task of its slot has a later creation time.</summary>
+    public const string OrderLabel = "swarm.ext.v1.order";
 
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
     public static bool IsRejectedByManager(this ClusterTask task) =>
@@ -26,6 +30,12 @@ internal static class TaskFacts
     /// <summary>Gets the time of the current status: when the manager applied it, otherwise when the agent reported it.</summary>
     public static DateTimeOffset StatusAt(this ClusterTask task) =>
         At(task.Status?.AppliedAt ?? task.Status?.Timestamp ?? task.Meta?.UpdatedAt);
+
+    /// <summary>Gets a number that is higher for the newer tasks of a slot, also if the clock was set back between them.</summary>
+    public static long GetOrder(this ClusterTask task) =>
+        LabelValues.Find(task.Annotations, OrderLabel) is { } text && long.TryParse(text, CultureInfo.InvariantCulture, out long order)
+            ? order
+            : task.CreatedAt().UtcTicks;
 
     private static DateTimeOffset At(Timestamp? time) => time.ToTime() ?? DateTimeOffset.UnixEpoch;
 }

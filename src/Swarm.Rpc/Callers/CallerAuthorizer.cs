@@ -24,7 +24,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         // A manager can forward the call of another node. AuthorizeCall then checks the original caller. For an unknown method, gRPC
         // responds with Unimplemented. Newer nodes use this to find out what a manager supports.
         AllowedCallers allowed = rules.Roles(method);
-        CallerIdentity caller = Identify(ForMethod(peer, allowed), credentials.Current, out string problem);
+        CallerIdentity caller = WithStoredRole(Identify(ForMethod(peer, allowed), credentials.Current, out string problem), method);
         role = caller.Role;
         try
         {
@@ -66,6 +66,13 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin)
         )
         {
+            if (WithStoredRole(caller, method).Role != CallerRole.Manager)
+            {
+                throw new RpcException(
+                    new Status(StatusCode.Unavailable, $"node {caller.NodeId} is no longer a manager. Try another manager")
+                );
+            }
+
             var first = new PeerIdentity(origin.Subject, DateTimeOffset.MaxValue, origin.RemoteAddress)
             {
                 CertificateDigest = origin.CertificateDigest,
@@ -73,6 +80,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             caller = Identify(first, own, out problem) with { ForwardedBy = caller.NodeId };
         }
 
+        caller = WithStoredRole(caller, method);
         CallerRole role = GetEffectiveRole(caller, allowed);
         return IsAllowed(role, allowed)
             ? caller with
@@ -149,6 +157,21 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
                 : new CallerIdentity(role, subject!.CommonName, subject.Organization) { CertificateDigest = peer.CertificateDigest };
         return caller with { RemoteAddress = peer.RemoteAddress };
     }
+
+    // A demoted manager keeps its certificate until it expires. The consensus has its own list of members, and must also work for a member
+    // whose state is old.
+    private CallerIdentity WithStoredRole(CallerIdentity caller, string method) =>
+        caller.Role == CallerRole.Manager && !IsConsensus(method) && rules.IsWorker(caller.NodeId)
+            ? caller with
+            {
+                Role = CallerRole.Worker,
+            }
+            : caller;
+
+    private static bool IsConsensus(string method) =>
+        method.StartsWith("/docker.swarmkit.v1.Raft", StringComparison.Ordinal)
+        || method.StartsWith("/swarm.ext.v1.RaftLink/", StringComparison.Ordinal)
+        || method.StartsWith("/docker.swarmkit.v1.Health/", StringComparison.Ordinal);
 
     // A program on a worker has the certificate of its node. It can be a client if the cluster allows it.
     private CallerRole GetEffectiveRole(CallerIdentity caller, AllowedCallers allowed) =>

@@ -14,6 +14,12 @@ public abstract class CallerRules
     public Func<string, bool> IsBlacklisted { get; set; } = static _ => false;
 
     /// <summary>
+    /// Gets or sets a function that returns true for the id of a node that is a worker in the state of the cluster. If it still has the
+    /// certificate of a manager, it counts as a worker. The function can be called on any thread. Default: there is no such id.
+    /// </summary>
+    public Func<string, bool> IsWorker { get; set; } = static _ => false;
+
+    /// <summary>
     /// Gets or sets a function that returns true if a certificate is the last certificate of a node or client. Its arguments are the id in
     /// the certificate, and the certificate in PEM. The server accepts such a certificate, also if it belongs to a former root. If it has
     /// expired, the node can only renew it. The function can be called on any thread. Default: false for all certificates.

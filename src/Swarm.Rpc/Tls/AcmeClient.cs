@@ -151,8 +151,7 @@ internal sealed class AcmeClient : IDisposable
 
     private static string Text(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
 
-    private static string OneLine(string text) =>
-        string.Concat(text.Take(MaxDetail).Select(static c => char.IsControl(c) ? ' ' : c)).TrimEnd('.', ' ');
+    private static string OneLine(string text) => ForeignText.Clean(text[..Math.Min(text.Length, MaxDetail)]).TrimEnd('.', ' ');
 
     private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "it names no reason");
 

@@ -92,6 +92,17 @@ internal sealed class EndpointSelector(
             return;
         }
 
+        if (
+            query.PrefersTasks
+            && ports.Find(p =>
+                p is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: > 0 } && p.TargetPort == published.TargetPort
+            )
+                is { } direct
+        )
+        {
+            published = published.WithPublishMode(direct.PublishMode).WithPublishedPort(direct.PublishedPort);
+        }
+
         PublishOptions options = PublishOptions.Get(service.Spec?.Annotations, published);
         if (published.PublishMode == PortConfig.Types.PublishMode.Host)
         {
@@ -134,5 +145,6 @@ internal sealed class EndpointSelector(
             .Select(NetworkObjects.ParseAddress)
             .FirstOrDefault(static a => a is not null);
 
-    private static string GetHost(Node node, PublishOptions options) => options.HostAddress?.ToString() ?? AdvertisedAddress.Get(node);
+    private static string GetHost(Node node, PublishOptions options) =>
+        options.HostAddress is { } address && !ReportedAddress.IsForbidden(address) ? address.ToString() : AdvertisedAddress.Get(node);
 }

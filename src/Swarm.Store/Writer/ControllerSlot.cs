@@ -40,7 +40,9 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public IStoreReader Head => _session.Head;
 
-    public DateTimeOffset Now { get; private set; }
+    public DateTimeOffset Now => Time.Now;
+
+    public ControllerTime Time { get; private set; }
 
     public IReadOnlyList<string> DueTimers { get; private set; } = [];
 
@@ -59,9 +61,9 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public void Wake() => _changed = true;
 
-    public void Initialize(DateTimeOffset now)
+    public void Initialize(DateTimeOffset now, TimeSpan step)
     {
-        Now = now;
+        Time = new ControllerTime(now, now, step);
         try
         {
             _controller.Initialize(this);
@@ -100,7 +102,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
     /// </returns>
     public SwarmException? Reconcile(DateTimeOffset now)
     {
-        Now = now;
+        Time = Time with { Now = now };
         DueTimers = _timers.TakeDue(now);
         _stream = new(_seeds.NextUInt64());
         _random = null;
@@ -193,6 +195,12 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
         }
 
         return true;
+    }
+
+    public void Log(string message)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(message);
+        _session.Log(message);
     }
 
     public void CountEvent(string name)

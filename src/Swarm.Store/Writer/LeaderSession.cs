@@ -27,6 +27,7 @@ internal sealed class LeaderSession
     private PendingEntry _entry;
     private PendingEntry? _lastInFlight;
     private ulong _commandNumber;
+    private ulong _starts;
     private bool _inTurn;
     private int _commandsLeft;
     private int _nextController;
@@ -81,15 +82,20 @@ internal sealed class LeaderSession
 
     private bool IsFull => _inFlight.Count >= Options.MaxEntriesInFlight;
 
-    public void Start(IReadOnlyList<Func<IController>> controllers, DateTimeOffset now)
+    /// <summary>Creates the controllers. After a step of the clock, they replace the controllers whose timers are now wrong.</summary>
+    public void Start(IReadOnlyList<Func<IController>> controllers, DateTimeOffset now, TimeSpan step = default)
     {
+        // With the same seed, the new controllers would create the same ids again.
+        ulong seed = _seed + _starts++;
+        _controllers.Clear();
+        _nextController = 0;
         foreach (Func<IController> make in controllers)
         {
-            var slot = new ControllerSlot(make(), this, _seed);
+            var slot = new ControllerSlot(make(), this, seed);
             _controllers.Add(slot);
             try
             {
-                slot.Initialize(now);
+                slot.Initialize(now, step);
             }
             catch (SwarmException e)
             {
@@ -391,6 +397,9 @@ internal sealed class LeaderSession
 
     /// <summary>Counts an event of a controller, for metrics.</summary>
     public void CountEvent(string controller, string name) => _observer.Counted(controller, name);
+
+    /// <summary>Logs an event that is not an error of a controller.</summary>
+    public void Log(string message) => _outputs.Add(new WriterOutput.ControllerWarning(message));
 
     /// <summary>Logs and counts an error.</summary>
     public void ReportError(string message, Exception? cause)

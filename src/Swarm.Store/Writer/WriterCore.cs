@@ -162,6 +162,24 @@ internal sealed class WriterCore
 
     public void Wake() => _session?.Wake();
 
+    /// <summary>Reports that the clock was set forward or back.</summary>
+    public void ClockStepped(DateTimeOffset now, TimeSpan step)
+    {
+        if (_session is not { } session)
+        {
+            return;
+        }
+
+        try
+        {
+            session.Start(_controllers, now, step);
+        }
+        catch (ControllerFailedException e)
+        {
+            StepDown(session, e.Message, e.InnerException);
+        }
+    }
+
     /// <summary>
     /// Rejects new commands in this term. The output <see cref="WriterOutput.Drained"/> follows when nothing is in flight.
     /// </summary>

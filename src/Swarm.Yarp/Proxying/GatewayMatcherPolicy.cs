@@ -2,6 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.Routing.Matching;
+using Swarm.Yarp.Publishing;
 using Yarp.ReverseProxy;
 using Yarp.ReverseProxy.Transforms.Builder;
 
@@ -15,6 +16,8 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
     : MatcherPolicy,
         IEndpointSelectorPolicy
 {
+    private static readonly Endpoint _ambiguousPath = new(RejectPathAsync, null, "swarm ambiguous path");
+
     /// <summary>Gets a number that is higher than the numbers of other policies. So only endpoints that match are left.</summary>
     public override int Order => 1000;
 
@@ -42,11 +45,32 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
             }
 
             // The routes have names in Punycode, as the header has. Request.Host would decode it.
-            GatewayRoute? route = gateway.Routes.Find(
-                new HostString(httpContext.Request.Headers.Host.ToString()).Host,
-                httpContext.Request.Path
-            );
-            candidates.ReplaceEndpoint(i, route?.GetEndpoint(template, clusters, transforms), candidates[i].Values);
+            string host = new HostString(httpContext.Request.Headers.Host.ToString()).Host;
+            candidates.ReplaceEndpoint(i, Select(host, httpContext.Request.Path, template), candidates[i].Values);
         }
+    }
+
+    private Endpoint? Select(string host, PathString path, Endpoint template)
+    {
+        RouteTable<GatewayRoute> routes = gateway.Routes;
+        if (routes.Find(host, path) is not { } route)
+        {
+            return null;
+        }
+
+        // Servers disagree about paths such as /api/..%2fadmin or //admin. A request passes only if all of them would select the same route.
+        if (RequestTarget.ReadTolerantly(path.Value ?? "") is not { } tolerant || routes.Find(host, new PathString(tolerant)) != route)
+        {
+            return _ambiguousPath;
+        }
+
+        return route.FindRedirect(host) ?? route.GetEndpoint(template, clusters, transforms);
+    }
+
+    private static Task RejectPathAsync(HttpContext context)
+    {
+        context.Response.StatusCode = StatusCodes.Status400BadRequest;
+        context.Response.ContentType = "text/plain";
+        return context.Response.WriteAsync("The path is ambiguous. Remove encoded dots and slashes, backslashes and empty segments.\n");
     }
 }

@@ -71,6 +71,25 @@ internal sealed class GatewayRoute(PublishedService service)
         }
     }
 
+    /// <summary>Gets the endpoint that redirects the requests of a host name. Null if the tasks serve this name.</summary>
+    public Endpoint? FindRedirect(string host) =>
+        service.RedirectedHosts.Length > 0
+        && service.RedirectedHosts.Split(',').Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase)
+            ? new Endpoint(RedirectAsync, new EndpointMetadataCollection(service), "swarm redirect")
+            : null;
+
+    private Task RedirectAsync(HttpContext context)
+    {
+        HttpRequest request = context.Request;
+        string port = request.Host.Port is { } number ? $":{number}" : "";
+        context.Response.Redirect(
+            $"{request.Scheme}://{service.GetHosts().First()}{port}{RequestTarget.Get(context, request.Path)}",
+            permanent: true,
+            preserveMethod: true
+        );
+        return Task.CompletedTask;
+    }
+
     private RouteConfig CreateConfig()
     {
         RouteConfig config = new RouteConfig
@@ -78,6 +97,7 @@ internal sealed class GatewayRoute(PublishedService service)
             RouteId = ClusterFactory.GetId(service),
             ClusterId = ClusterFactory.GetId(service),
             Match = new RouteMatch { Path = service.Path + "/{**path}" },
+            MaxRequestBodySize = service.MaxBody,
         }.WithTransformUseOriginalHostHeader();
         return service.StripsPath && service.Path.Length > 0 ? config.WithTransformPathRemovePrefix(service.Path) : config;
     }

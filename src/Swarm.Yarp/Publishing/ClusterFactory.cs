@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Microsoft.AspNetCore.Http;
 using Swarm.Core;
 using Swarm.ServiceDiscovery;
 using Yarp.ReverseProxy.Configuration;
@@ -21,10 +22,11 @@ internal static class ClusterFactory
     private const int DefaultPort = -1;
     private const string Http2WithoutTls = "h2c";
 
-    private static readonly ForwarderRequestConfig _http2 = new()
+    private static readonly SessionAffinityCookieConfig _cookie = new()
     {
-        Version = HttpVersion.Version20,
-        VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        HttpOnly = true,
+        SameSite = SameSiteMode.Lax,
+        SecurePolicy = CookieSecurePolicy.SameAsRequest,
     };
 
     private static readonly HealthCheckConfig _healthCheck = new()
@@ -51,7 +53,7 @@ internal static class ClusterFactory
                 ),
             HealthCheck = _healthCheck,
             Metadata = isBalanced ? CreateBalancedMetadata(service) : null,
-            HttpRequest = service.Protocol == Http2WithoutTls ? _http2 : null,
+            HttpRequest = CreateRequestConfig(service),
             SessionAffinity = !service.IsSticky
                 ? null
                 : new SessionAffinityConfig
@@ -59,8 +61,21 @@ internal static class ClusterFactory
                     Enabled = true,
                     Policy = SessionAffinityConstants.Policies.HashCookie,
                     AffinityKeyName = "swarm-" + service.Name,
+                    Cookie = _cookie,
                 },
         };
+
+    private static ForwarderRequestConfig CreateRequestConfig(PublishedService service)
+    {
+        var config = new ForwarderRequestConfig { ActivityTimeout = service.Timeout ?? Timeout.InfiniteTimeSpan };
+        return service.Protocol == Http2WithoutTls
+            ? config with
+            {
+                Version = HttpVersion.Version20,
+                VersionPolicy = HttpVersionPolicy.RequestVersionExact,
+            }
+            : config;
+    }
 
     private static Dictionary<string, string> CreateBalancedMetadata(PublishedService service)
     {

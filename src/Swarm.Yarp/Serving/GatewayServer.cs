@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -6,10 +7,13 @@ using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using System.Text;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -17,8 +21,10 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Rpc;
 using Swarm.ServiceDiscovery;
 using Swarm.Yarp.Proxying;
+using Swarm.Yarp.Publishing;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Transforms;
 
@@ -26,13 +32,13 @@ namespace Swarm.Yarp.Serving;
 
 /// <summary>The web server of a gateway. It listens before the node starts, and stops before the node.</summary>
 internal sealed class GatewayServer(
-    IPEndPoint http,
-    IPEndPoint https,
+    SwarmGatewayOptions options,
     SwarmClient client,
     ISwarmEndpoints? endpoints,
     GatewayTraffic traffic,
     TimeProvider time,
-    ILoggerFactory loggers
+    ILoggerFactory loggers,
+    IMeterFactory? meters
 ) : IHostedLifecycleService, IAsyncDisposable
 {
     private const string ChallengePath = "/.well-known/acme-challenge/";
@@ -42,8 +48,9 @@ internal sealed class GatewayServer(
     private const string LoopName = "swarm-gateway";
     private const int MaxHops = 10;
 
-    // The gateway shares the open files of its process with the node.
-    private const int MaxConnections = 20_000;
+    private const int MaxHeaders = 500;
+
+    private static readonly TimeSpan LimitLogInterval = TimeSpan.FromMinutes(1);
 
     // A worker can wait long for its label. An empty list of services would cause the status 404.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromDays(30);
@@ -53,6 +60,12 @@ internal sealed class GatewayServer(
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _nodeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConditionalWeakTable<PublishedService, object> _reportedLoops = new();
+    private readonly RequestRecorder _recorder = new(options.AccessLog, time, loggers, meters);
+    private readonly ConnectionQuota _connections = new(options.PossibleConnections);
+
+    // With HTTP/2, one connection of a client can need 100 connections to tasks.
+    private readonly ConnectionQuota _requests = new(options.PossibleConnections);
+    private long _limitLoggedAt;
     private Task _following = Task.CompletedTask;
     private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
@@ -74,7 +87,7 @@ internal sealed class GatewayServer(
     {
         _following = _certificates.RunAsync(_stop.Token);
         _nodeStarted.TrySetResult();
-        GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), http.ToString(), https.ToString());
+        GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), options.Http.ToString(), options.Https.ToString());
         return Task.CompletedTask;
     }
 
@@ -98,6 +111,8 @@ internal sealed class GatewayServer(
         {
             await app.DisposeAsync();
         }
+
+        _recorder.Dispose();
     }
 
     private static TcpListener Reserve(IPEndPoint address, string option)
@@ -115,7 +130,7 @@ internal sealed class GatewayServer(
                 SwarmErrorCode.FailedPrecondition,
                 $"the gateway cannot listen at {address}: {e.Message}. "
                     + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the program that uses the port")
-                    + $", or set another address with {option} IP:PORT (in C#: a parameter of AddSwarmGateway)",
+                    + $", or set another address with {option} IP:PORT (in C#: SwarmGatewayOptions)",
                 e
             );
         }
@@ -137,22 +152,20 @@ internal sealed class GatewayServer(
         return next(context);
     }
 
-    private static Task RemoveForgedHeadersAsync(HttpContext context, RequestDelegate next)
+    // Browsers report a stream of events as open only after its headers. YARP would send them with the first event.
+    private static async ValueTask SendHeadersOfStreamAsync(ResponseTransformContext transform)
     {
-        foreach (string name in context.Request.Headers.Keys.ToArray())
-        {
-            // Servers with the conventions of CGI do not distinguish these characters.
-            string usual = name.Replace('_', '-').Replace('.', '-');
-            if (
-                usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
-                || usual.Equals("X-Real-IP", StringComparison.OrdinalIgnoreCase)
-            )
-            {
-                context.Request.Headers.Remove(name);
-            }
-        }
+        HttpContext context = transform.HttpContext;
+        bool isStream =
+            transform.ProxyResponse is { StatusCode: HttpStatusCode.OK, Content.Headers.ContentLength: null }
+            && !HttpMethods.IsHead(context.Request.Method)
+            && !HttpMethods.IsConnect(context.Request.Method);
 
-        return next(context);
+        // An error of gRPC has only headers, and they must end the stream.
+        if (isStream && !context.Response.Headers.ContainsKey("grpc-status"))
+        {
+            await context.Response.Body.FlushAsync(CancellationToken.None);
+        }
     }
 
     private static int CountHops(HttpRequest request) =>
@@ -182,8 +195,8 @@ internal sealed class GatewayServer(
     // The errors of Kestrel do not say what to do.
     private void RequireFreePorts()
     {
-        using TcpListener first = Reserve(http, "--gateway-http");
-        using TcpListener second = Reserve(https, "--gateway-https");
+        using TcpListener first = Reserve(options.Http, "--gateway-http");
+        using TcpListener second = Reserve(options.Https, "--gateway-https");
     }
 
     private WebApplication Build()
@@ -205,20 +218,24 @@ internal sealed class GatewayServer(
             ));
         }
 
-        // Clients must not be able to claim another address, so all these headers replace the headers of the client.
         services
             .AddReverseProxy()
             .LoadFromSwarm()
+            .AddTransforms(ClientHeaders.AddTo)
             .AddTransforms(static route =>
-                route
-                    .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
-                    .AddXForwardedFor()
-                    .AddXForwardedHost()
-                    .AddXForwardedProto()
-                    .AddXForwardedFor("X-Real-IP")
-                    .AddRequestTransform(RequestTarget.ApplyAsync)
+                route.AddRequestTransform(RequestTarget.ApplyAsync).AddResponseTransform(SendHeadersOfStreamAsync)
             );
-        services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory());
+        services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory(time));
+
+        // Connections have the options of the socket that has accepted them.
+        services.Configure<SocketTransportOptions>(static sockets =>
+            sockets.CreateBoundListenSocket = static address =>
+            {
+                Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(address);
+                TaskClientFactory.UseKeepAlive(socket);
+                return socket;
+            }
+        );
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
@@ -226,36 +243,96 @@ internal sealed class GatewayServer(
             .WebHost.UseKestrelCore()
             .ConfigureKestrel(kestrel =>
             {
-                (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize) = (false, null);
-                (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (
-                    MaxConnections,
-                    MaxConnections
-                );
+                kestrel.AddServerHeader = false;
+                SetLimits(kestrel.Limits);
 
                 // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
                 kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
                 kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
-                Listen(kestrel, http, static listen => listen.Protocols = HttpProtocols.Http1);
-                Listen(kestrel, https, listen =>
-                    listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync })
-                );
+                Listen(kestrel, options.Http, listen =>
+                {
+                    listen.Use(LimitConnections);
+                    listen.Protocols = HttpProtocols.Http1;
+                });
+                Listen(kestrel, options.Https, listen =>
+                {
+                    listen.Use(LimitConnections);
+                    listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync });
+                });
             });
         WebApplication app = builder.Build();
         GatewayConfigProvider routes = app.Services.GetRequiredService<GatewayConfigProvider>();
         routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
+        ClientHeaders.UseTrustedProxies(app, options.TrustedProxies);
+        app.Use(_recorder.InvokeAsync);
         app.Use(RejectWrongHostAsync);
         app.Use(ServeHttpAsync);
         app.UseRouting();
         app.MapReverseProxy(proxy =>
         {
-            proxy.Use(RemoveForgedHeadersAsync);
+            proxy.Use(LimitRequestsAsync);
+            proxy.Use(ClientHeaders.RemoveForgedAsync);
             proxy.Use(StopLoopAsync);
             proxy.Use(traffic.InvokeAsync);
             proxy.UseSessionAffinity().UseLoadBalancing().UsePassiveHealthChecks();
         });
         return app;
+    }
+
+    // docs/https.md compares these values with Caddy and Traefik.
+    private void SetLimits(KestrelServerLimits limits)
+    {
+        limits.KeepAliveTimeout = options.IdleTimeout;
+        limits.MaxRequestLineSize = options.MaxHeaderSize;
+        limits.MaxRequestHeadersTotalSize = options.MaxHeaderSize;
+        limits.Http2.MaxRequestHeaderFieldSize = options.MaxHeaderSize;
+        limits.MaxRequestHeaderCount = MaxHeaders;
+        limits.MaxRequestBodySize = null;
+
+        // Streams can pause in both directions. A client that keeps many slow requests open loses its own oldest ones.
+        limits.MinRequestBodyDataRate = null;
+        limits.MinResponseDataRate = null;
+    }
+
+    private ConnectionDelegate LimitConnections(ConnectionDelegate next) =>
+        async connection =>
+        {
+            EndPoint? peer = connection.RemoteEndPoint;
+            using IDisposable place = _connections.Enter(peer, () => OnLimitReached(peer, connection.Abort));
+            await next(connection);
+        };
+
+    private async Task LimitRequestsAsync(HttpContext context, RequestDelegate next)
+    {
+        // Kestrel reuses the context for the next request. So it must not be aborted after this method has returned.
+        using var excess = new CancellationTokenSource();
+        await using CancellationTokenRegistration abort = excess.Token.Register(context.Abort);
+        var client = new IPEndPoint(ClientHeaders.GetAddress(context) ?? IPAddress.Any, 0);
+        using IDisposable place = _requests.Enter(client, () => OnLimitReached(client, excess.Cancel));
+        await next(context);
+    }
+
+    private void OnLimitReached(EndPoint? peer, Action end)
+    {
+        long last = Volatile.Read(ref _limitLoggedAt);
+        if (
+            (last == 0 || time.GetElapsedTime(last) >= LimitLogInterval)
+            && Interlocked.CompareExchange(ref _limitLoggedAt, time.GetTimestamp(), last) == last
+        )
+        {
+            GatewayLog.LimitReached(loggers.CreateLogger<GatewayServer>(), options.PossibleConnections, $"{(peer as IPEndPoint)?.Address}");
+        }
+
+        try
+        {
+            end();
+        }
+        catch (ObjectDisposedException)
+        {
+            // It has just ended by itself.
+        }
     }
 
     private ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context) =>
@@ -278,17 +355,18 @@ internal sealed class GatewayServer(
         {
             await GatewayTraffic.WritePageAsync(context);
         }
-        else if (request.IsHttps)
-        {
-            await forward(context);
-        }
         else if (
-            host is null or { Source: HostStatus.Types.Source.Automatic }
+            context.Features.Get<ITlsConnectionFeature>() is null
+            && host is null or { Source: HostStatus.Types.Source.Automatic }
             && FindChallengeResponse(request.Path.Value ?? "") is { } response
         )
         {
             context.Response.ContentType = "application/octet-stream";
             await context.Response.WriteAsync(response);
+        }
+        else if (request.IsHttps)
+        {
+            await forward(context);
         }
         else if (host?.Certificate is not null && HasReturned(request))
         {
@@ -300,7 +378,9 @@ internal sealed class GatewayServer(
         {
             // A client that uses the default port can be behind a router that translates both ports.
             HostString target =
-                request.Host.Port is null or 80 || https.Port == 443 ? new(request.Host.Host) : new(request.Host.Host, https.Port);
+                request.Host.Port is null or 80 || options.Https.Port == 443
+                    ? new(request.Host.Host)
+                    : new(request.Host.Host, options.Https.Port);
             context.Response.Redirect(
                 $"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}",
                 permanent: true,

@@ -43,7 +43,7 @@ public sealed class JobStoryTests
         var fields = new Samples.Swarmctl.FieldList();
         using var output = new StringWriter();
 
-        Samples.Swarmctl.JobFields.Add(fields, job, tasks, TestManager.Now);
+        Samples.Swarmctl.JobFields.Add(fields, job, tasks, new(), TestManager.Now);
         fields.WriteTo(output);
 
         Assert.Matches(
@@ -89,7 +89,7 @@ public sealed class JobStoryTests
     }
 
     [Fact]
-    public void Of_ScheduledJob_ShowsItsNextRun()
+    public void WithSchedule_ShowsWhatTheLeaderPlans_AndComputesNothing()
     {
         Service job = TestObjects.Service();
         job.Spec.GlobalJob = new GlobalJob();
@@ -99,7 +99,14 @@ public sealed class JobStoryTests
 
         ServiceStory story = ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
 
-        Assert.Equal("the job has not started its first run. The next run starts at 2026-12-22 03:30:00 UTC", story.Summary);
+        var planned = new Api.Ext.ScheduleStatus { Next = Google.Protobuf.WellKnownTypes.Timestamp.FromDateTimeOffset(now.AddHours(1)) };
+        Assert.Equal(
+            "the job has not started its first run. The next run starts at 2026-12-21 05:00 UTC",
+            story.WithSchedule(job, planned).Summary
+        );
+        Assert.EndsWith("The leader has planned no run", story.WithSchedule(job, new()).Summary, StringComparison.Ordinal);
+        JobSchedule.SetPaused(job.Spec.Annotations, isPaused: true);
+        Assert.Contains("--cron-resume", story.WithSchedule(job, planned).Summary, StringComparison.Ordinal);
     }
 
     [Theory]

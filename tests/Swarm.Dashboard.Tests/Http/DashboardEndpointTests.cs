@@ -187,6 +187,19 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(null, "ana", 403)]
+    [InlineData(HeaderUsers.Operators, "customer", 403)]
+    [InlineData(HeaderUsers.Operators, "ana", 200)]
+    public async Task SignedInUser_SeesTheCluster_OnlyWithANamedPolicy(string? changePolicy, string user, int status)
+    {
+        await using DashboardApp app = await DashboardApp.StartAsync(_cluster.Client, DashboardApp.AddUsers, host =>
+            host.MapSwarmDashboard(configure: options => options.ChangePolicy = changePolicy)
+        );
+
+        Assert.Equal(status, (await app.GetAsync("api/objects", user)).Status);
+    }
+
     [Fact]
     public async Task ManyStreams_AreLimited()
     {

@@ -31,20 +31,19 @@ internal sealed class DashboardApp : IAsyncDisposable
     /// Starts the application. The header <c>User</c> of a request has the name of the user. Only "ana" may change the cluster.
     /// </summary>
     public static Task<DashboardApp> StartAsync(SwarmClient client, Action<SwarmDashboardOptions>? configure = null) =>
-        StartAsync(
-            client,
-            static services =>
-            {
-                services.AddAuthentication(HeaderUsers.Name).AddScheme<AuthenticationSchemeOptions, HeaderUsers>(HeaderUsers.Name, null);
-                services.AddAuthorization(static o => o.AddPolicy(HeaderUsers.Operators, static p => p.RequireRole(HeaderUsers.Operators)));
-            },
-            app =>
-                app.MapSwarmDashboard(configure: options =>
+        StartAsync(client, AddUsers, app => app.MapSwarmDashboard(configure: options =>
                 {
                     options.ChangePolicy = HeaderUsers.Operators;
                     configure?.Invoke(options);
                 })
-        );
+                .RequireAuthorization(static policy => policy.RequireAuthenticatedUser()));
+
+    /// <summary>Adds the authentication by the header <c>User</c>, and the policy of the operators.</summary>
+    public static void AddUsers(IServiceCollection services)
+    {
+        services.AddAuthentication(HeaderUsers.Name).AddScheme<AuthenticationSchemeOptions, HeaderUsers>(HeaderUsers.Name, null);
+        services.AddAuthorization(static o => o.AddPolicy(HeaderUsers.Operators, static p => p.RequireRole(HeaderUsers.Operators)));
+    }
 
     /// <summary>Starts an application.</summary>
     public static async Task<DashboardApp> StartAsync(

@@ -54,6 +54,28 @@ public sealed class FormationCallsTests
         Assert.Equal((proofs, null), (middle.Proofs, middle.Received));
     }
 
+    [Fact]
+    public async Task Proof_RecordedFromAnotherCall_IsRejected()
+    {
+        await using IAsyncDisposable real = _host.Listen(
+            "real:1",
+            [_calls.Serve(_manager, static () => new() { JoinToken = "token" })],
+            _manager,
+            _mailbox
+        );
+        await using IRpcConnection onward = _host
+            .CreateConnector(RpcTrust.Unverified)
+            .Connect("real:1", SwarmRoleNames.CertificateAuthority);
+
+        // This server has the key of the manager, so the recorded proof has the right root.
+        var recorder = new Middle(_manager.Current!.RootPem, new Formation.FormationClient(onward.Invoker));
+        await using IAsyncDisposable listener = _host.Listen("recorder:1", [Formation.BindService(recorder)], _manager, _mailbox);
+
+        await _calls.AskAsync(["recorder:1"], TestContext.Current.CancellationToken);
+
+        Assert.Equal((1, null), (recorder.Proofs, recorder.Received));
+    }
+
     private static NodeCredentialsSource CreateCredentials() =>
         new(
             ClusterCa

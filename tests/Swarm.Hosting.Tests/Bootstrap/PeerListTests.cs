@@ -53,6 +53,13 @@ public sealed class PeerListTests
     }
 
     [Fact]
+    public async Task FindOwn_PeersHaveOnlyIPv6_ListensOnIPv6() =>
+        Assert.Equal(
+            "[::]:4242",
+            (await Create("self six").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken))?.Listen
+        );
+
+    [Fact]
     public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
     {
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
@@ -96,6 +103,7 @@ public sealed class PeerListTests
                 {
                     "self" => new[] { "127.0.1.1" },
                     "far" => ["192.0.2.201"],
+                    "six" => ["2001:db8::2"],
                     "all" => ["192.0.2.201", "2001:db8::1", "127.0.0.1"],
                     _ => throw new SocketException((int)SocketError.HostNotFound),
                 },

@@ -205,7 +205,7 @@ public sealed class PeersTests : IAsyncDisposable
         var options = new SwarmNodeOptions
         {
             Peers = peers,
-            Secret = secret,
+            Secret = peers.Length > 0 ? secret : null,
             Listen = $"10.0.0.{number}:4242",
         };
         configure?.Invoke(options);

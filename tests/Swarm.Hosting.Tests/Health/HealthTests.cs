@@ -48,6 +48,7 @@ public sealed class HealthTests : IDisposable
                 "this node has not yet replaced the manager that had its address. Do not stop a manager now"
             },
             { "disk full", "Degraded", "the disk is full" },
+            { "not declared", "Degraded", "the port is taken" },
             { "executor unable", "Degraded", "executor docker: the engine does not answer" },
             { "executor unable and no leader", "Unhealthy", "the cluster has no leader; executor docker: the engine does not answer" },
         };
@@ -96,6 +97,7 @@ public sealed class HealthTests : IDisposable
                     ["c"] = "m:3",
                 },
             },
+            "not declared" => Well with { DeclarationProblem = "the port is taken" },
             "disk full" => Well with { AgentProblem = "the disk is full" },
             "executor unable" => Well with { Executors = unable },
             "executor unable and no leader" => Well with { Executors = unable, HasLeader = false },

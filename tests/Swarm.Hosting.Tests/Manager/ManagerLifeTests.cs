@@ -292,7 +292,9 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             SwarmNode[] again = await Task.WhenAll(places.Select(place => _kit.StartAsync(place)));
 
             await _kit.WaitUntilAsync("they have a leader", () => again.Any(n => n.Manager!.Writer.IsLeading));
-            Assert.All(places, place => Assert.True(place.Identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow()));
+            await _kit.WaitUntilAsync("they have stored new certificates", () =>
+                places.All(place => place.Identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow())
+            );
         });
 
     [Fact]

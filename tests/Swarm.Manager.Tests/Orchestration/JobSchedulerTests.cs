@@ -12,6 +12,8 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     private const double Minute = 60;
     private const string Id = "svc-report";
 
+    private static readonly DateTimeOffset Midnight = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
     private readonly World _world = new();
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
@@ -69,8 +71,8 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     public async Task NewLeader_MissedRun_StartsUntilItsDeadline(int minute, bool starts)
     {
         Create(JobOverlap.Skip);
-        DateTimeOffset midnight = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-        await using World next = World.Continue(_world.View, midnight.AddMinutes(minute));
+
+        await using World next = World.Continue(_world.View, Midnight.AddMinutes(minute));
         next.RunAgents();
         Assert.Equal(starts ? 1 : 0, next.Tasks(Id).Count);
         next.StartNewTerm();
@@ -103,6 +105,129 @@ public sealed class JobSchedulerTests : IAsyncDisposable
         _world.Advance(30 * Minute);
         Assert.Equal(writes, _world.Writes);
     }
+
+    [Fact]
+    public void History_HasTheResultOfEachRun_AndIsBounded()
+    {
+        _world.OnRun = static _ => TaskState.Complete;
+        Create(JobOverlap.Skip);
+
+        _world.Advance((10 * Minute) + 2);
+        Assert.Equal(["2026-01-01 00:10 UTC: ran (run 0)"], History(_world));
+        _world.Advance(250 * Minute);
+
+        Assert.Equal(20, History(_world).Length);
+        Assert.Equal(("", Midnight.AddMinutes(270)), (Status(_world).Problem, Status(_world).Next.ToDateTimeOffset()));
+        _world.RemoveService(Id);
+        Assert.Empty(_world.View.ResourcesByKind(ScheduleRecords.Kind));
+    }
+
+    [Fact]
+    public void History_RunHangs_SkippedTimesAreOneEntryAndAProblem()
+    {
+        Create(JobOverlap.Skip);
+
+        _world.Advance((40 * Minute) + 2);
+
+        string skipped = "3 times from 2026-01-01 00:20 UTC to 2026-01-01 00:40 UTC: skipped, because the previous run had not ended";
+        Assert.Equal(["2026-01-01 00:10 UTC: started (run 0)", skipped], History(_world));
+        Assert.Equal(skipped, Status(_world).Problem);
+    }
+
+    [Theory]
+    [InlineData(1, "144 times from 2026-01-01 00:10 UTC to 2026-01-02 00:00 UTC: missed, because the cluster had no leader")]
+    [InlineData(3650, "at least 10000 times from 2026-01-01 00:10 UTC")]
+    public async Task NewLeader_AfterALongTime_ReportsTheMissedTimes(int days, string words)
+    {
+        Create(JobOverlap.Skip);
+
+        await using World next = World.Continue(_world.View, Midnight.AddDays(days).AddMinutes(7));
+
+        Assert.StartsWith(words, Assert.Single(History(next)), StringComparison.Ordinal);
+        Assert.StartsWith(words, Status(next).Problem, StringComparison.Ordinal);
+        Assert.Contains("job-schedule missed", next.Events);
+    }
+
+    [Fact]
+    public async Task NewLeader_AfterARunInTheFuture_RunsAgain_ButNotTheSameTime()
+    {
+        Create(JobOverlap.Skip);
+        await using World ahead = World.Continue(_world.View, Midnight.AddMinutes(41));
+        ahead.OnRun = static _ => TaskState.Complete;
+        ahead.RunAgents();
+        Assert.Equal("2026-01-01 00:40 UTC: ran (run 0)", History(ahead)[^1]);
+
+        await using World right = World.Continue(ahead.View, Midnight.AddMinutes(15));
+        right.OnRun = ahead.OnRun;
+        right.Advance((35 * Minute) + 2);
+
+        Assert.Equal(
+            ["2026-01-01 00:20 UTC: ran (run 1)", "2026-01-01 00:30 UTC: ran (run 2)", "2026-01-01 00:50 UTC: ran (run 3)"],
+            History(right)[^3..]
+        );
+    }
+
+    [Fact]
+    public void Pause_StartsNoRun_UntilTheScheduleContinues()
+    {
+        _world.OnRun = static _ => TaskState.Complete;
+        Create(JobOverlap.Skip);
+        ChangeLabels(static labels => JobSchedule.SetPaused(labels, isPaused: true));
+        _world.Advance(21 * Minute);
+
+        ChangeLabels(static labels => JobSchedule.SetPaused(labels, isPaused: false));
+        _world.Advance(10 * Minute);
+
+        Assert.Equal(
+            [
+                "2 times from 2026-01-01 00:10 UTC to 2026-01-01 00:20 UTC: skipped, because the schedule was paused",
+                "2026-01-01 00:30 UTC: ran (run 0)",
+            ],
+            History(_world)
+        );
+    }
+
+    [Fact]
+    public void Schedule_ZoneIsUnknownOnTheLeader_IsAProblem()
+    {
+        Create(JobOverlap.Skip);
+
+        ChangeLabels(static labels => labels.Labels[JobSchedule.TimeZoneLabel] = "Nowhere/City");
+
+        Assert.StartsWith(
+            "the leader starts no runs, because the time zone \"Nowhere/City\" is unknown",
+            Status(_world).Problem,
+            StringComparison.Ordinal
+        );
+        Assert.False(JobRuns.StartsOnChange(_world.Service(Id).Spec));
+    }
+
+    [Theory]
+    [InlineData("0 0 13 * 5", 2)]
+    [InlineData("0 0 3 * 1", 3)]
+    [InlineData("0 0 */2 * 5", 9)]
+    public void Schedule_DayAndWeekday_AreReadAsInACrontab(string expression, int day) =>
+        Assert.Equal(
+            day,
+            JobSchedule
+                .Find(TestSpecs.ReplicatedJob("job", 1, 1, s => JobSchedule.Write(s.Annotations, expression)))!
+                .GetNext(Midnight)
+                ?.Day
+        );
+
+    private static Api.Ext.ScheduleStatus Status(World world) =>
+        ScheduleRecords.Read(world.View.GetByName<Resource>(ScheduleRecords.GetName(Id)));
+
+    private static string[] History(World world) => [.. Status(world).History.Select(ScheduleRecords.Describe)];
+
+    private void ChangeLabels(Action<Annotations> change) =>
+        _world.Do(tx =>
+        {
+            Service job = tx.Get<Service>(Id)!;
+            Annotations annotations = job.Spec.Annotations.Clone();
+            change(annotations);
+            tx.Update(job.WithSpec(job.Spec.WithAnnotations(annotations)));
+        });
 
     private void Create(JobOverlap overlap)
     {

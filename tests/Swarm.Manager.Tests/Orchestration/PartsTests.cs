@@ -69,7 +69,7 @@ public sealed class PartsTests
     }
 
     [Fact]
-    public void ScaleDownOrder_Slots_FullestNodesFirstThenIdleThenHigh()
+    public void ScaleDownOrder_Slots_IdleFirstThenFullestNodesThenHigh()
     {
         // Node a has the slots 1, 2 and 5 (5 is idle). Node b has 3 (idle) and 6. Slot 4 has no node.
         KeyValuePair<SlotKey, SlotInfo>[] slots =
@@ -84,6 +84,7 @@ public sealed class PartsTests
         Assert.Equal([4UL, 5, 3, 2, 6, 1], ScaleDownOrder.Choose(slots, 6).Select(static k => k.Slot));
         Assert.Equal([4UL, 5], ScaleDownOrder.Choose(slots, 2).Select(static k => k.Slot));
         Assert.Empty(ScaleDownOrder.Choose(slots, 0));
+        Assert.Equal(3UL, ScaleDownOrder.Choose(slots[..3], 1)[0].Slot);
     }
 
     [Fact]

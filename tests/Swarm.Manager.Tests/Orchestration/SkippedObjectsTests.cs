@@ -105,10 +105,10 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
             SlotKey key,
             SlotTasks slot,
             IStoreReader head,
-            DateTimeOffset now
+            ControllerTime time
         ) =>
             Sound(entry.Service, defects.Plan)
-                ? SlotPlanner.Plan(entry.Service, key, slot, true, head, now, Options)
+                ? SlotPlanner.Plan(entry.Service, key, slot, true, head, time, Options)
                 : SlotDecision.Nothing;
 
         private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)

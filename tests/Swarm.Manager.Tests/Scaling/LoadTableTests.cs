@@ -58,7 +58,40 @@ public sealed class LoadTableTests : IAsyncDisposable
         };
         _table.Add("n1", load, _spec, Settings, _world.View, Start);
 
-        Assert.Equal(total, (int)_table.Read(Settings.Targets[0], Settings, [], 0).Load.Sum);
+        Assert.Equal(total, (int)_table.Read(Settings.Targets[0], Settings, [], 0, Start).Load.Sum);
+    }
+
+    [Theory]
+    [InlineData(20, 0)]
+    [InlineData(30, 1)]
+    public void Read_ProcessorTimeOfAStartingTask_DoesNotCount(int seconds, int measured)
+    {
+        _world.AddNodes(1);
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
+        _world.RunAgents();
+        ClusterTask task = Assert.Single(_world.Running(id));
+        ServiceSpec spec = new Specs.ServiceBuilder(_world.Service(id).Spec.Clone())
+            .Label("swarm.scale.replicas", "1..6")
+            .Label("swarm.scale.on", "cpu=70%");
+        ScalingSettings settings = ScalingSettings.Find(spec)!;
+        DateTimeOffset now = _world.Time.GetUtcNow().AddSeconds(seconds);
+        var load = new ServiceLoad
+        {
+            ServiceId = id,
+            Values =
+            {
+                new LoadValue
+                {
+                    Source = ScalingTarget.Cpu,
+                    TaskId = task.Id,
+                    Value = 1,
+                },
+            },
+        };
+
+        _table.Add("n1", load, spec, settings, _world.View, now);
+
+        Assert.Equal(measured, _table.Read(settings.Targets[0], settings, [task], 0, now).Load.Measured);
     }
 
     [Fact]

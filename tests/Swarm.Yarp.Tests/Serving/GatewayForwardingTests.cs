@@ -17,7 +17,9 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     private const string Host = "shop.example";
     private const string Url = "https://shop.example/";
 
-    private readonly HttpsGateway _gateway = new();
+    private static readonly System.Net.IPNetwork IPNetworkOfProxies = System.Net.IPNetwork.Parse("127.0.0.0/8");
+
+    private readonly HttpsGateway _gateway = new(static options => options.TrustedProxies.Add(IPNetworkOfProxies));
     private string _thumbprint = "";
 
     public ValueTask DisposeAsync() => _gateway.DisposeAsync();
@@ -32,8 +34,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     [InlineData("/api?q=/../", "/api?q=/../", "/?q=/../")]
     [InlineData("/api/a#b\\c", "/api/a%23b%5Cc", "/a%23b%5Cc")]
     [InlineData("/other/../api/./a?%41", "/api/a?%41", "/a?%41")]
-    [InlineData("/other/%2e%2E/api/%252e%252e/a", "/api/%252e%252e/a", "/%252e%252e/a")]
-    [InlineData("/api/..%2Fother", "/api/..%252Fother", "/..%252Fother")]
+    [InlineData("/other/%2e%2E/api/a", "/api/a", "/a")]
     [InlineData("http://shop.example/other/../api/a?b", "/api/a?b", "/a?b")]
     public async Task Target_OfTheClient_ChangesOnlyIfItIsNotSafe(string sent, string complete, string stripped)
     {
@@ -96,8 +97,95 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         );
     }
 
+    [Theory]
+    [InlineData("/api/..%2fadmin")]
+    [InlineData("/api/..%5cadmin")]
+    [InlineData("/api/..\\admin")]
+    [InlineData("/api/..;/admin")]
+    [InlineData("/api/%252e%252e/admin")]
+    public async Task Path_ThatATaskCouldReadOutsideOfItsRoute_IsRejected(string target)
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+
+        Assert.Equal("HTTP/1.1 400 Bad Request", (await SendAsync(target, "any.example"))[0]);
+    }
+
+    [Fact]
+    public async Task Path_LongerThanKestrelAllowsByDefault_IsRouted()
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+        string target = "/other?q=" + new string('a', 30_000);
+
+        Assert.Equal("HTTP/1.1 404 Not Found", (await SendAsync(target, "any.example"))[0]);
+    }
+
+    [Fact]
+    public async Task Headers_OfATrustedProxy_NameTheClient_AndForgedOnesAreRemoved()
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+        const string Headers =
+            "X-Forwarded-For: 192.0.2.9, 203.0.113.7\r\nX-Forwarded-Proto: https, https\r\nProxy: evil\r\nX-Original-URL: /admin\r\n";
+
+        List<string> response = await SendAsync("/api", "any.example", headers: Headers);
+
+        Assert.Contains("Got-X-Forwarded-For: 203.0.113.7", response);
+        Assert.Contains("Got-X-Forwarded-Proto: https", response);
+        Assert.DoesNotContain(response, static line =>
+            line.StartsWith("Got-Proxy", StringComparison.Ordinal) || line.StartsWith("Got-X-Original", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task Body_LargerThanTheLabelAllows_IsRejected()
+    {
+        await StartAsync((GatewayLabels.Path, "/api"), (GatewayLabels.MaxBody, "1KiB"));
+
+        Assert.StartsWith(
+            "HTTP/1.1 413",
+            (await SendAsync("/api", "any.example", headers: "Content-Length: 2000\r\n"))[0],
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task RedirectFrom_LeadsToTheFirstHostName()
+    {
+        await StartAsync((GatewayLabels.Host, Host), (GatewayLabels.RedirectFrom, "www." + Host));
+
+        Assert.Contains(await SendAsync("/a?b", "www." + Host), static line =>
+            line.StartsWith("Location: ", StringComparison.Ordinal) && line.EndsWith($"://{Host}/a?b", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task Events_HeadersArriveBeforeTheFirstEvent()
+    {
+        await StartAsync(
+            await _gateway.AddServerAsync(static async http =>
+            {
+                http.Response.ContentType = "text/event-stream";
+                await http.Response.Body.FlushAsync();
+                await new TaskCompletionSource().Task.WaitAsync(http.RequestAborted);
+            })
+        );
+
+        Assert.Contains("Content-Type: text/event-stream", await SendAsync("/", Host, isHttps: true));
+    }
+
+    private async Task StartAsync(params (string, string)[] labels)
+    {
+        _gateway.Cluster.Put("shop", labels, await _gateway.AddServerAsync(EchoAsync));
+        _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+    }
+
     private static Task EchoAsync(HttpContext http)
     {
+        foreach (string name in new[] { "X-Forwarded-For", "X-Forwarded-Proto", "Proxy", "X-Original-URL" })
+        {
+            http.Response.Headers["Got-" + name] = http.Request.Headers[name];
+        }
+
         http.Response.Headers["X-Target"] = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
         http.Response.Headers.ContentDisposition = http.Request.Headers.Cookie;
         return Task.CompletedTask;

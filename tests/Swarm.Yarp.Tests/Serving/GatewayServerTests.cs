@@ -395,7 +395,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
     [Fact]
     public async Task Request_WithOtherFormsOfForgedHeaders_LosesThem()
     {
-        string[] names = ["X_Forwarded_For", "X_Real_IP", "X-Forwarded-Port", "x-forwarded-ssl", "X_Other"];
+        string[] names = ["X_Forwarded_For", "X_Real_IP", "X-Forwarded-Server", "x-forwarded-ssl", "X_Other"];
         await StartAsync(
             await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Where(http.Request.Headers.ContainsKey))))
         );

@@ -27,12 +27,16 @@ internal sealed class HttpsGateway : IAsyncDisposable
     private readonly Manager _manager = new();
     private readonly List<IHost> _hosts = [];
 
-    public HttpsGateway()
+    public HttpsGateway(Action<SwarmGatewayOptions>? configure = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(Log);
         builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
-        builder.Services.AddSwarmGateway(new IPEndPoint(IPAddress.Loopback, HttpPort), new IPEndPoint(IPAddress.Loopback, HttpsPort));
+        builder.Services.AddSwarmGateway(options =>
+        {
+            (options.Http, options.Https) = (new IPEndPoint(IPAddress.Loopback, HttpPort), new IPEndPoint(IPAddress.Loopback, HttpsPort));
+            configure?.Invoke(options);
+        });
         _hosts.Add(builder.Build());
         Http = CreateClient();
     }

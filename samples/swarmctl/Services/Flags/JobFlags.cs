@@ -36,13 +36,15 @@ internal sealed class JobFlags
 
     private readonly Option<TimeSpan?> _deadline = Flag.Duration("--cron-deadline", "How much too late a run can start (default 5m0s)");
 
+    private readonly Option<bool> _pause = new("--cron-pause") { Description = "Start no runs at the planned times" };
+    private readonly Option<bool> _resume = new("--cron-resume") { Description = "Continue a paused schedule with its next time" };
     private readonly Option<ulong?> _history = Flag.Number(
         "--job-history",
         "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)"
     );
 
     /// <summary>Gets all flags of this class.</summary>
-    public IEnumerable<Symbol> All => [_maxConcurrent, _cron, _timeZone, _overlap, _deadline, _history];
+    public IEnumerable<Symbol> All => [_maxConcurrent, _cron, _timeZone, _overlap, _deadline, _pause, _resume, _history];
 
     /// <summary>Changes a job as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -69,6 +71,12 @@ internal sealed class JobFlags
         }
 
         Schedule(result, spec);
+        if (result.GetValue(_pause) || result.GetValue(_resume))
+        {
+            Cli.Require(result.GetValue(_pause) != result.GetValue(_resume), "use only one of --cron-pause and --cron-resume");
+            Cli.Require(JobSchedule.Describe(spec).Length > 0, "the job has no schedule: add --cron");
+            JobSchedule.SetPaused(spec.Annotations, result.GetValue(_pause));
+        }
     }
 
     private void Schedule(ParseResult result, ServiceSpec spec)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Networking;
 
 namespace Swarm.Agent.Requests;
@@ -11,14 +12,6 @@ namespace Swarm.Agent.Requests;
 internal static class MetricsPage
 {
     private const int MaxBytes = 4 << 20;
-
-    // Clouds give the credentials of a machine to everybody who asks at these addresses. The last is that of Amazon EC2 for IPv6.
-    private static readonly IPNetwork[] Forbidden =
-    [
-        IPNetwork.Parse("169.254.0.0/16"),
-        IPNetwork.Parse("fe80::/10"),
-        IPNetwork.Parse("fd00:ec2::254/128"),
-    ];
 
     /// <summary>Downloads a page.</summary>
     /// <param name="address">A URL. For a task: ":PORT/PATH", or "/PATH" for the first port that the task has reported.</param>
@@ -107,7 +100,7 @@ internal static class MetricsPage
     private static async ValueTask<Stream> ConnectToUrlAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         IPAddress[] addresses = await System.Net.Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
-        if (addresses.Any(static a => Forbidden.Any(range => range.Contains(a.IsIPv4MappedToIPv6 ? a.MapToIPv4() : a))))
+        if (addresses.Any(ReportedAddress.IsForbidden))
         {
             throw new IOException("managers do not read link-local addresses. Use another address");
         }

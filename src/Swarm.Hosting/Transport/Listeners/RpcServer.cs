@@ -66,9 +66,9 @@ public sealed class RpcServer : IAsyncDisposable
         _loggers = loggers ?? NullLoggerFactory.Instance;
         _logger = _loggers.CreateLogger<RpcServer>();
         _authorizer = new CallerAuthorizer(options, credentials, options.Time);
-        _handshakes = new ConnectionQuota(options.MaxHandshakes, OnExcessConnection);
+        _handshakes = new ConnectionQuota(options.MaxHandshakes);
         _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
-        _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections, OnExcessConnection);
+        _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections);
         credentials.Replaced += OnReplaced;
     }
 
@@ -319,7 +319,7 @@ public sealed class RpcServer : IAsyncDisposable
     private ConnectionDelegate LimitHandshakes(ConnectionDelegate next) =>
         async connection =>
         {
-            using IDisposable place = _handshakes.Enter(connection);
+            using IDisposable place = Enter(_handshakes, connection);
             IDisposable slot;
             try
             {
@@ -345,15 +345,16 @@ public sealed class RpcServer : IAsyncDisposable
             connection.Features.GetRequiredFeature<HandshakeInProgress>().Dispose();
             connection.Features.Set(new CallGate.AnonymousCalls(connection));
             bool isAnonymous = _authorizer.GetRole(connection.Features.GetRequiredFeature<PeerIdentity>()) == CallerRole.None;
-            using IDisposable? place = isAnonymous ? _anonymousConnections.Enter(connection) : null;
+            using IDisposable? place = isAnonymous ? Enter(_anonymousConnections, connection) : null;
             await next(connection);
         };
 
-    private void OnExcessConnection(ConnectionContext connection)
-    {
-        RpcServerMeter.LimitExceeded();
-        RpcLog.ExcessConnection(_logger, connection.RemoteEndPoint);
-    }
+    private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) => quota.Enter(connection.RemoteEndPoint, () =>
+        {
+            RpcServerMeter.LimitExceeded();
+            RpcLog.ExcessConnection(_logger, connection.RemoteEndPoint);
+            connection.Abort(new ConnectionAbortedException("there are too many connections of this kind"));
+        });
 
     // Calls are authorized with the certificate from the start of their connection. SwarmKit's managers keep connections forever, so their
     // calls would fail after that certificate expires. So the server closes a connection gracefully after half of the remaining time. With

@@ -40,15 +40,16 @@ public sealed class RpcServerOptions : CallerRules
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>
-    /// Gets or sets the maximum number of connections of one listener. On the remote API, only connections of nodes count. Default: 16,384.
+    /// Gets or sets the maximum number of connections of one listener. On the remote API, only connections of nodes count. Default: 16,384,
+    /// or three quarters of the files that the process may open if this is less.
     /// </summary>
-    public long MaxConnections { get; set; } = 16_384;
+    public long MaxConnections { get; set; } = Math.Min(16_384, OpenFiles.ForNodes);
 
     /// <summary>
     /// Gets or sets the maximum number of TLS handshakes in progress on the remote API. If there are more, the server closes the oldest
-    /// connection of the address with the most handshakes. Default: 2,048.
+    /// connection of the address with the most handshakes. Default: 2,048, or less if the process may open few files.
     /// </summary>
-    internal int MaxHandshakes { get; set; } = 2048;
+    internal int MaxHandshakes { get; set; } = OpenFiles.ForListener;
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();

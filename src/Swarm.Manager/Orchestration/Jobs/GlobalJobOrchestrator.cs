@@ -34,7 +34,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
-    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
         Service job = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
@@ -49,7 +49,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
         }
 
         bool open = NodeRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
-        SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, now, Options);
+        SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, time, Options);
         if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !JobRuns.HasStarted(job))
         {
             return step;

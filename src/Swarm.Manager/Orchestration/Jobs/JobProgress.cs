@@ -14,6 +14,32 @@ namespace Swarm.Orchestration.Jobs;
 /// </param>
 internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
 {
+    private const int MaxErrorLength = 1000;
+
+    /// <summary>Gets whether a run has ended. The error is null if the run has succeeded, or has not ended.</summary>
+    public static bool HasRunEnded(Service job, ulong run, IStoreReader state, out string? error)
+    {
+        error = null;
+        bool isCurrent = run == job.GetRun();
+        JobProgress progress = Of(job, state);
+        if (isCurrent && !progress.HasEnded)
+        {
+            return false;
+        }
+
+        var tasks = new SlotTasks(state.TasksByService(job.Id).Where(t => t.GetRun() == run));
+        if ((isCurrent && !progress.HasSucceeded) || !Array.Exists(tasks.All, static t => t.ObservedState() == TaskState.Complete))
+        {
+            error =
+                !isCurrent ? "a later run has stopped it"
+                : tasks.Newest?.Status?.Err is { Length: > 0 } reported ? reported
+                : "its task was stopped, or its node was lost";
+            error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error;
+        }
+
+        return true;
+    }
+
     /// <summary>Computes the progress from the tasks of the job.</summary>
     public static JobProgress Of(Service job, IStoreReader state)
     {

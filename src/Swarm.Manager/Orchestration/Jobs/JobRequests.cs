@@ -30,7 +30,6 @@ internal static class JobRequests
 
     private const int MaxIdLength = 64;
     private const int MaxArgumentBytes = 4096;
-    private const int MaxErrorLength = 1000;
 
     // The id of a request cannot contain a hyphen.
     private const string LastNumber = "last-number";
@@ -101,29 +100,18 @@ internal static class JobRequests
             return null;
         }
 
-        bool isCurrent = started.Run == job.GetRun();
-        JobProgress progress = JobProgress.Of(job, head);
-        if (isCurrent && !progress.HasEnded)
+        if (!JobProgress.HasRunEnded(job, started.Run, head, out string? error))
         {
             return null;
         }
 
-        var tasks = new SlotTasks(head.TasksByService(job.Id).Where(t => t.GetRun() == started.Run));
         var result = new RequestedRun
         {
-            State = State.Succeeded,
+            State = error is null ? State.Succeeded : State.Failed,
             Position = started.Position,
             Run = started.Run,
+            Error = error ?? "",
         };
-        if ((isCurrent && !progress.HasSucceeded) || !Array.Exists(tasks.All, static t => t.ObservedState() == TaskState.Complete))
-        {
-            string error =
-                !isCurrent ? "a later run has stopped it"
-                : tasks.Newest?.Status?.Err is { Length: > 0 } reported ? reported
-                : "its task was stopped, or its node was lost";
-            (result.State, result.Error) = (State.Failed, error.Length > MaxErrorLength ? error[..MaxErrorLength] : error);
-        }
-
         return tx => Write(tx, resource.Annotations.Name, result);
     }
 
@@ -172,7 +160,7 @@ internal static class JobRequests
     private static bool IsUnwanted(Service job, IStoreReader state)
     {
         ClusterTask[] earlier = [.. state.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
-        return JobSchedule.Find(job.Spec) is null
+        return !JobSchedule.Has(job.Spec)
             && earlier.Length > 0
             && Array.TrueForAll(earlier, static t => LabelValues.Find(t.Annotations, JobRuns.NumberLabel) is null);
     }
@@ -212,23 +200,6 @@ internal static class JobRequests
             select (resource, run),
         ];
 
-    private static void Write(IStoreTransaction tx, string name, IMessage payload)
-    {
-        if (tx.GetByName<Resource>(name) is { } stored)
-        {
-            tx.Update(stored.WithPayload(Any.Pack(payload)));
-            return;
-        }
-
-        ManagedKinds.EnsureExists(tx, Kind, "The requested runs of jobs. The managers write these resources.");
-        tx.Create(
-            new Resource
-            {
-                Id = tx.Ids.NewId(),
-                Annotations = new Annotations { Name = name },
-                Kind = Kind,
-                Payload = Any.Pack(payload),
-            }
-        );
-    }
+    private static void Write(IStoreTransaction tx, string name, IMessage payload) =>
+        ManagedKinds.Write(tx, Kind, "The requested runs of jobs. The managers write these resources.", name, payload);
 }

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Orchestration;
 
@@ -14,7 +16,7 @@ namespace Swarm.Orchestration;
 /// (<see cref="JobRequests"/>). Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The time of the last run is stored in the job. So a new leader starts no run twice, and starts a missed run if its deadline has not
+/// What became of each planned time is stored with the start of its run. So a new leader starts no run twice, and starts a missed run if its deadline has not
 /// passed. If several runs were missed, it starts one run.
 /// </remarks>
 internal sealed class JobScheduler : IController
@@ -24,7 +26,7 @@ internal sealed class JobScheduler : IController
     private readonly WorkQueue<string> _work = new();
     private readonly TimerQueue<string> _due = new();
 
-    // The jobs with a planned run that waits for the end of the previous run, or with a requested run that has not ended.
+    // The jobs whose next step depends on the end of their current run.
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
 
     public string Name => "job-schedule";
@@ -87,9 +89,10 @@ internal sealed class JobScheduler : IController
         {
             _due.Set(id, null);
             _waiting.Remove(id);
-            return JobRequests
-                .GetResources(context.Head, id)
-                .TrueForAll(old => context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)));
+            return RemoveStatus(context, id)
+                && JobRequests
+                    .GetResources(context.Head, id)
+                    .TrueForAll(old => context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id)));
         }
 
         if (JobRequests.PlanResult(job, context.Head) is { } result && !context.TryUpdateOrSkip(job, result))
@@ -98,13 +101,22 @@ internal sealed class JobScheduler : IController
         }
 
         // A planned run has a deadline, so it starts before the requested runs.
-        SchedulePlan plan = JobSchedule.Find(job.Spec) is { } schedule
-            ? SchedulePlan.Of(job, schedule, context.Head, context.Now)
-            : default;
-        Action<IStoreTransaction>? start = plan.StartsNow
-            ? tx => tx.Update(job.WithJobStatus(JobRuns.StartNext(job, tx.Now)))
-            : JobRequests.PlanStart(job, context.Head);
-        if (start is not null)
+        SchedulePlan? plan = null;
+        if (JobSchedule.Has(job.Spec))
+        {
+            ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
+            plan = new SchedulePlan(job, stored, context.Head, context.Now);
+            if (!plan.Status.Equals(stored) && !Store(context, job, plan, stored))
+            {
+                return false;
+            }
+        }
+        else if (!RemoveStatus(context, id))
+        {
+            return false;
+        }
+
+        if (plan is not { StartsNow: true } && JobRequests.PlanStart(job, context.Head) is { } start)
         {
             if (!context.TryUpdateOrSkip(job, start))
             {
@@ -114,8 +126,8 @@ internal sealed class JobScheduler : IController
             context.CountEvent("run");
         }
 
-        _due.Set(id, plan.Next);
-        if (plan.Waits || JobRequests.HasOpen(context.Head, id))
+        _due.Set(id, plan?.Due);
+        if (plan is { WaitsForEnd: true } || JobRequests.HasOpen(context.Head, id))
         {
             _waiting.Add(id);
         }
@@ -127,9 +139,60 @@ internal sealed class JobScheduler : IController
         return true;
     }
 
+    private static bool Store(IControllerContext context, Service job, SchedulePlan plan, ScheduleStatus before)
+    {
+        bool isWritten = context.TryUpdateOrSkip(job, tx =>
+        {
+            ManagedKinds.Write(
+                tx,
+                ScheduleRecords.Kind,
+                "What became of the planned times of jobs. The managers write these resources.",
+                ScheduleRecords.GetName(job.Id),
+                plan.Status
+            );
+            if (plan.StartsNow)
+            {
+                tx.Update(job.WithJobStatus(JobRuns.StartNext(job, tx.Now)));
+            }
+        });
+        if (isWritten)
+        {
+            Report(context, job, before, plan.Status);
+        }
+
+        return isWritten;
+    }
+
+    private static void Report(IControllerContext context, Service job, ScheduleStatus before, ScheduleStatus after)
+    {
+        List<string> warnings = [];
+        foreach (PlannedRun entry in after.History.Where(entry => !before.History.Contains(entry)))
+        {
+            context.CountEvent(entry.Outcome == Outcome.Running ? "run" : entry.Outcome.ToString().ToLowerInvariant());
+            if (entry.Outcome is Outcome.Failed or Outcome.Skipped or Outcome.Missed)
+            {
+                warnings.Add(ScheduleRecords.Describe(entry));
+            }
+        }
+
+        if (after.Problem.Length > 0 && after.Problem != before.Problem && !warnings.Contains(after.Problem))
+        {
+            warnings.Add(after.Problem);
+        }
+
+        if (warnings.Count > 0)
+        {
+            context.Log($"the schedule of the job {job.Spec.Annotations.Name}: {ForeignText.Clean(string.Join("; ", warnings))}");
+        }
+    }
+
+    private static bool RemoveStatus(IControllerContext context, string id) =>
+        context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)) is not { } old
+        || context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id));
+
     private void Enqueue(Resource resource)
     {
-        if (JobRequests.GetJobId(resource) is { } id)
+        if ((JobRequests.GetJobId(resource) ?? ScheduleRecords.GetJobId(resource)) is { } id)
         {
             _work.Add(id);
         }

@@ -20,7 +20,7 @@ internal static class JobSlotPlanner
     /// <param name="slot">The tasks of the slot, of all runs.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>
-    /// <param name="now">The current time.</param>
+    /// <param name="time">The current time.</param>
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
     public static SlotDecision Plan(
@@ -29,19 +29,19 @@ internal static class JobSlotPlanner
         SlotTasks slot,
         bool mayReplace,
         IStoreReader head,
-        DateTimeOffset now,
+        ControllerTime time,
         OrchestrationOptions options
     )
     {
         SlotTasks current = slot.OfRun(job.GetRun());
-        if (current.All.Length < slot.All.Length && PlanEarlierRuns(job, slot, head, now, options) is { } step)
+        if (current.All.Length < slot.All.Length && PlanEarlierRuns(job, slot, head, time, options) is { } step)
         {
             return step;
         }
 
         if (Array.Find(current.All, static t => t.ObservedState() == TaskState.Complete) is not { } completed)
         {
-            return PlanNewVersion(job, key, current) ?? SlotPlanner.Plan(job, key, current, mayReplace, head, now, options);
+            return PlanNewVersion(job, key, current) ?? SlotPlanner.Plan(job, key, current, mayReplace, head, time, options);
         }
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
@@ -81,7 +81,7 @@ internal static class JobSlotPlanner
         Service job,
         SlotTasks slot,
         IStoreReader head,
-        DateTimeOffset now,
+        ControllerTime time,
         OrchestrationOptions options
     )
     {
@@ -99,11 +99,10 @@ internal static class JobSlotPlanner
             }
         }
 
-        // The clock of another manager can be ahead. This must not extend the time.
         DateTimeOffset started = job.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch;
-        DateTimeOffset limit = (started < now ? started : now).After(options.OldTaskStopTimeout);
+        DateTimeOffset limit = time.GetStart(started).After(options.OldTaskStopTimeout);
         ClusterTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
-        return stopping is null || limit <= now
+        return stopping is null || limit <= time.Now
             ? null
             : new SlotDecision(new SlotInfo(SlotState.Active, stopping.NodeId, false), stopping, null, limit);
     }

@@ -32,11 +32,11 @@ internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = 
     // The tasks of a run keep their spec. A changed spec applies to the next run.
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => false;
 
-    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
         // A change of a scheduled job can lower the number of slots during a run.
         bool isNeeded = key.Slot <= (entry.Service.Spec?.ReplicatedJob?.TotalCompletions ?? 0);
-        return JobSlotPlanner.Plan(entry.Service, key, slot, mayReplace: isNeeded, head, now, Options);
+        return JobSlotPlanner.Plan(entry.Service, key, slot, mayReplace: isNeeded, head, time, Options);
     }
 
     private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)

@@ -15,7 +15,7 @@ namespace Swarm.Orchestration.Rebalancing;
 /// <param name="MustCancel">Whether the new task must be removed, because it has not started.</param>
 internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due = null, string Reason = "", bool MustCancel = false)
 {
-    public static MoveState Of(TaskMoveInProgress move, IStoreReader head, DateTimeOffset now, TimeSpan startTimeout)
+    public static MoveState Of(TaskMoveInProgress move, IStoreReader head, ControllerTime time, TimeSpan startTimeout)
     {
         ClusterTask? after = head.Get<ClusterTask>(move.NewTaskId);
         if (after is not null && RestartSupervisor.EndedByItself(after))
@@ -48,8 +48,8 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
             return new MoveState(MoveResult.Skipped, MustCancel: true); // The node is no longer suitable.
         }
 
-        DateTimeOffset limit = after.CreatedAt().After(startTimeout);
-        return limit > now
+        DateTimeOffset limit = time.GetStart(after.CreatedAt()).After(startTimeout);
+        return limit > time.Now
             ? new MoveState(MoveResult.InProgress, limit)
             : new MoveState(
                 MoveResult.Failed,

@@ -53,9 +53,9 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     {
         while (_active is { } status)
         {
-            if (Decide(status, context.Head, context.Now, out DateTimeOffset? due) is not { } write)
+            if (Decide(status, context.Head, context.Time, out DateTimeOffset? due) is not { } write)
             {
-                DateTimeOffset limit = _lastProgress.After(MaxIdleTime);
+                DateTimeOffset limit = context.Time.GetStart(_lastProgress).After(MaxIdleTime);
                 context.SetTimer(TimerKey, due < limit ? due.Value : limit);
                 _hasTimer = true;
                 return false;
@@ -76,17 +76,17 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         return !_automatic.TryRequest(context) || _active is not null;
     }
 
-    private Action<IStoreTransaction>? Decide(RebalanceStatus status, IStoreReader head, DateTimeOffset now, out DateTimeOffset? due)
+    private Action<IStoreTransaction>? Decide(RebalanceStatus status, IStoreReader head, ControllerTime time, out DateTimeOffset? due)
     {
         due = null;
-        if (_lastProgress.After(MaxIdleTime) <= now)
+        if (time.GetStart(_lastProgress).After(MaxIdleTime) <= time.Now)
         {
             return GiveUp;
         }
 
         foreach (TaskMoveInProgress move in status.InProgress)
         {
-            MoveState state = MoveState.Of(move, head, now, options.UpdateStartTimeout);
+            MoveState state = MoveState.Of(move, head, time, options.UpdateStartTimeout);
             if (state.Result != MoveResult.InProgress)
             {
                 return tx => End(tx, move, state);

@@ -50,10 +50,12 @@ internal sealed class UnusedNodeRemoval : IController
     // Returns false if the controller cannot write more in this turn.
     private static bool Check(IControllerContext context, string id)
     {
-        if (context.Head.Get<Node>(id) is not { } node || !IsUnused(node) || node.Meta?.CreatedAt.ToTime()?.After(Timeout) is not { } due)
+        if (context.Head.Get<Node>(id) is not { } node || !IsUnused(node) || node.Meta?.CreatedAt.ToTime() is not { } created)
         {
             return true;
         }
+
+        DateTimeOffset due = context.Time.GetStart(created).After(Timeout);
 
         if (due > context.Now)
         {

@@ -8,7 +8,8 @@ internal static class ScaleDownOrder
 {
     /// <summary>Selects slots on the nodes with the most tasks of the service first, so that the remaining tasks are well spread.</summary>
     /// <remarks>
-    /// On equal nodes, slots without a running task are first, then slots with a higher number. Slots without a node are before all others.
+    /// As in Kubernetes, slots without a node are before all others, and then slots whose task does not run. On equal nodes, slots with a higher
+    /// number are first.
     /// </remarks>
     /// <param name="slots">The slots in use, in order.</param>
     /// <param name="excess">The number of slots to remove. It must not exceed the number of slots.</param>
@@ -18,7 +19,7 @@ internal static class ScaleDownOrder
         // Number the tasks on each node in the order in which they would be kept: running tasks first, then low slots. Tasks with the
         // highest numbers are removed.
         var copies = new Dictionary<string, int>(StringComparer.Ordinal);
-        var ranked = new List<(int Copy, bool Idle, SlotKey Key)>();
+        var ranked = new List<(bool Idle, int Copy, SlotKey Key)>();
         foreach ((SlotKey key, SlotInfo info) in slots.OrderByDescending(static s => s.Value.IsRunning).ThenBy(static s => s.Key))
         {
             int copy = int.MaxValue;
@@ -27,7 +28,7 @@ internal static class ScaleDownOrder
                 copy = copies[info.NodeId] = copies.GetValueOrDefault(info.NodeId) + 1;
             }
 
-            ranked.Add((copy, !info.IsRunning, key));
+            ranked.Add((!info.IsRunning, copy, key));
         }
 
         ranked.Sort();

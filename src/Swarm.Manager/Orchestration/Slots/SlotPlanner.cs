@@ -20,7 +20,7 @@ internal static class SlotPlanner
     /// <param name="slot">The tasks of the slot.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>
-    /// <param name="now">The current time.</param>
+    /// <param name="time">The current time.</param>
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change.</returns>
     public static SlotDecision Plan(
@@ -29,7 +29,7 @@ internal static class SlotPlanner
         SlotTasks slot,
         bool mayReplace,
         IStoreReader head,
-        DateTimeOffset now,
+        ControllerTime time,
         OrchestrationOptions options
     )
     {
@@ -52,8 +52,8 @@ internal static class SlotPlanner
         }
 
         bool waits = main.DesiredState < slot.Goal;
-        DateTimeOffset due = waits ? RestartSupervisor.GetStartTime(main, slot, head, now, options) : now;
-        bool early = due > now;
+        DateTimeOffset due = waits ? RestartSupervisor.GetStartTime(main, slot, head, time, options) : time.Now;
+        bool early = due > time.Now;
         ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {

@@ -47,7 +47,7 @@ internal sealed class SlotTasks
     /// </remarks>
     public static int ByAge(ClusterTask a, ClusterTask b)
     {
-        int order = a.CreatedAt().CompareTo(b.CreatedAt());
+        int order = a.GetOrder().CompareTo(b.GetOrder());
         order = order != 0 ? order : b.IsBeingReplaced().CompareTo(a.IsBeingReplaced());
         order = order != 0 ? order : (b.DesiredState > TaskState.Complete).CompareTo(a.DesiredState > TaskState.Complete);
         order = order != 0 ? order : a.StatusAt().CompareTo(b.StatusAt());

@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Scheduler;
+using Swarm.Store;
 using static Swarm.Scheduler.PlacementReason;
 
 namespace Swarm.Orchestration.Updates;
@@ -52,14 +53,19 @@ internal static class PullBeforeStop
     /// Gets the time from which a new task waits for the old task to stop: the time of the request, which can be long after the creation of the
     /// new task.
     /// </summary>
-    public static DateTimeOffset GetStopRequest(SlotTasks slot, DateTimeOffset created)
+    public static DateTimeOffset GetStopRequest(SlotTasks slot, DateTimeOffset created, ControllerTime time)
     {
         DateTimeOffset latest = created;
         foreach (ClusterTask task in slot.All)
         {
-            if (task.DesiredState > TaskState.Running && task.IsBeingReplaced() && task.Meta?.UpdatedAt.ToTime() is { } at && at > latest)
+            if (
+                task.DesiredState > TaskState.Running
+                && task.IsBeingReplaced()
+                && task.Meta?.UpdatedAt.ToTime() is { } at
+                && time.GetStart(at) > latest
+            )
             {
-                latest = at;
+                latest = time.GetStart(at);
             }
         }
 

@@ -37,7 +37,7 @@ internal sealed class UpdateSupervisor(
     /// <param name="slot">The tasks of the slot.</param>
     /// <param name="main">The main task. Null if there is none, or if an update must not replace it.</param>
     /// <param name="head">The current state.</param>
-    /// <param name="now">The current time.</param>
+    /// <param name="time">The current time.</param>
     /// <returns>The time to check the slot again. Null means after the next change.</returns>
     public DateTimeOffset? CheckSlot(
         ServiceEntry entry,
@@ -45,13 +45,13 @@ internal sealed class UpdateSupervisor(
         SlotTasks slot,
         ClusterTask? main,
         IStoreReader head,
-        DateTimeOffset now
+        ControllerTime time
     )
     {
         UpdateProgress progress = entry.Update;
         progress.SetDirty(key, main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head)));
         progress.InFlight.Remove(key);
-        return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, now) : null;
+        return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, time) : null;
     }
 
     /// <summary>Decides the next step of an update. All marked slots of the service must be checked before.</summary>
@@ -196,11 +196,11 @@ internal sealed class UpdateSupervisor(
         };
     }
 
-    private DateTimeOffset? CheckNewTasks(ServiceEntry entry, SlotKey key, SlotTasks slot, DateTimeOffset now)
+    private DateTimeOffset? CheckNewTasks(ServiceEntry entry, SlotKey key, SlotTasks slot, ControllerTime time)
     {
         UpdateProgress progress = entry.Update;
         DateTimeOffset began = entry.Service.UpdateStatus.StartedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
-        List<ClusterTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began);
+        List<ClusterTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began, time);
 
         // A slot that was only just added needs no update. After a change of leader, old tasks in a slot show that it was updated.
         if (fresh.Count == 0 || (!progress.IsUpdated(key) && fresh.Count == slot.All.Length))
@@ -231,8 +231,8 @@ internal sealed class UpdateSupervisor(
                 return null; // The task had to leave its node before it ran, and there is no replacement to wait for.
             }
 
-            DateTimeOffset limit = fresh[0].CreatedAt().After(options.UpdateStartTimeout);
-            if (limit > now)
+            DateTimeOffset limit = time.GetStart(fresh[0].CreatedAt()).After(options.UpdateStartTimeout);
+            if (limit > time.Now)
             {
                 progress.InFlight.Add(key);
                 return limit;
@@ -242,11 +242,10 @@ internal sealed class UpdateSupervisor(
             return null;
         }
 
-        // The clock of another manager can be ahead. This must not extend the delay.
-        DateTimeOffset start = started.Value < now ? started.Value : now;
+        DateTimeOffset start = time.GetStart(started.Value);
         progress.LastStart = progress.LastStart > start ? progress.LastStart : start;
         DateTimeOffset free = start.After(rules.Delay);
-        if (free <= now)
+        if (free <= time.Now)
         {
             return null;
         }
@@ -255,12 +254,12 @@ internal sealed class UpdateSupervisor(
         return free;
     }
 
-    private static List<ClusterTask> FindNewTasks(SlotTasks slot, ObjectVersion? version, DateTimeOffset began)
+    private static List<ClusterTask> FindNewTasks(SlotTasks slot, ObjectVersion? version, DateTimeOffset began, ControllerTime time)
     {
         var tasks = new List<ClusterTask>(capacity: 1);
         foreach (ClusterTask task in slot.All)
         {
-            if (Equals(task.SpecVersion, version) && task.CreatedAt() >= began)
+            if (Equals(task.SpecVersion, version) && time.GetStart(task.CreatedAt()) >= time.GetStart(began))
             {
                 tasks.Add(task);
             }

@@ -146,7 +146,9 @@ internal static class CertificatePathValidator
                 return false;
             }
 
-            string? problem = CheckTime(issuer, now) ?? CheckCritical(issuer) ?? CheckMayIssue(issuer, child, path);
+            // A cluster that was created with a wrong clock has a root from the future. A trusted root needs no validity (RFC 5280, 6.1.1).
+            bool isEarlyRoot = now < issuer.NotBefore.ToUniversalTime() && roots.Contains(issuer);
+            string? problem = (isEarlyRoot ? null : CheckTime(issuer, now)) ?? CheckCritical(issuer) ?? CheckMayIssue(issuer, child, path);
             if (problem is not null)
             {
                 Problem = $"the issuer ({issuer.Subject}) is not trusted: {problem}";

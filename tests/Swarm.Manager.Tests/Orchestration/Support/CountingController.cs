@@ -22,6 +22,8 @@ internal sealed class CountingController(IController inner, ReadCounter reads) :
 
         public DateTimeOffset Now => inner.Now;
 
+        public ControllerTime Time => inner.Time;
+
         public IReadOnlyList<string> DueTimers => inner.DueTimers;
 
         public SeededRandom Random => inner.Random;

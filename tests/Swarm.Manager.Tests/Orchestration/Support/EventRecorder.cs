@@ -22,6 +22,8 @@ internal sealed class EventRecorder(IController inner, List<string> events) : IC
 
         public DateTimeOffset Now => inner.Now;
 
+        public ControllerTime Time => inner.Time;
+
         public IReadOnlyList<string> DueTimers => inner.DueTimers;
 
         public SeededRandom Random => inner.Random;

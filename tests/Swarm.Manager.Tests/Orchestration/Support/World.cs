@@ -68,7 +68,14 @@ internal sealed class World : IAsyncDisposable
         writer ??= new StoreWriterOptions { DetectMutation = true, VerifyEntries = true };
 
         // Another seed, because the next leader must not create the same ids again.
-        Writer = new StoreWriter(writer, _faulty ?? (IProposer)_local, controllers, Mailbox, start.Index == 0 ? 42UL : 7UL, start: start);
+        Writer = new StoreWriter(
+            writer,
+            _faulty ?? (IProposer)_local,
+            controllers,
+            Mailbox,
+            start.Index == 0 ? 42UL : 7UL + (1000 * start.Index),
+            start: start
+        );
         _deaf.UnionWith(start.All<Node>().Where(static n => n.Status?.State == NodeState.Down).Select(static n => n.Id));
         Writer.Start();
         Mailbox.Pump();

@@ -103,8 +103,13 @@ function certificate({ kind, name, expiresAt, problem }) {
   ];
 }
 
-const job = ({ service, at, schedule }) =>
-  [serviceLink(service), h('time', { class: 'muted', datetime: at, title: `${dateTime(at)} (${schedule})` }, until(at))];
+const job = ({ service, at, schedule, problem, history = [] }) => [
+  serviceLink(service),
+  problem ? stateOf({ kind: 'busy', text: 'problem' })
+    : at ? h('time', { class: 'muted', datetime: at, title: `${dateTime(at)}: ${schedule}` }, until(at))
+      : h('span', { class: 'muted' }, 'paused'),
+  (problem ?? history[0]) && h('p', { class: 'muted small', title: history.join('\n') }, problem ?? history[0]),
+];
 
 const scaling = ({ service, rule, problem, decisions: [last] }) => [
   h('span', null, serviceLink(service), last && `: ${last.from ?? 0} → ${count(last.to ?? 0, 'task')}`),

@@ -1,41 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.Net;
-using Microsoft.AspNetCore.Connections;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Rpc;
 
 /// <summary>Closes connections when there are too many of one kind. A <see cref="ConnectionLimiter"/> selects them. Thread-safe.</summary>
 /// <param name="max">The maximum number of connections.</param>
-/// <param name="onClose">Is called for each connection that this class closes.</param>
-internal sealed class ConnectionQuota(int max, Action<ConnectionContext> onClose)
+internal sealed class ConnectionQuota(int max)
 {
     private readonly Lock _gate = new();
     private readonly ConnectionLimiter _limiter = new(max);
-    private readonly Dictionary<long, ConnectionContext> _connections = [];
+    private readonly Dictionary<long, Action> _connections = [];
     private long _lastId;
 
     /// <summary>Counts a connection until the result is disposed. This can close another connection.</summary>
-    public IDisposable Enter(ConnectionContext connection)
+    /// <param name="peer">The other side of the connection.</param>
+    /// <param name="close">Closes the connection. It is called on any thread.</param>
+    public IDisposable Enter(EndPoint? peer, Action close)
     {
-        ConnectionContext? excess = null;
+        Action? closeExcess = null;
         long id;
         lock (_gate)
         {
             id = ++_lastId;
-            _connections.Add(id, connection);
-            if (_limiter.Add(id, SourceOf(connection.RemoteEndPoint)) is { } selected)
+            _connections.Add(id, close);
+            if (_limiter.Add(id, SourceOf(peer)) is { } selected)
             {
-                _connections.Remove(selected, out excess);
+                _connections.Remove(selected, out closeExcess);
             }
         }
 
-        if (excess is not null)
-        {
-            onClose(excess);
-            excess.Abort(new ConnectionAbortedException("there are too many connections of this kind"));
-        }
-
+        closeExcess?.Invoke();
         return new Place(this, id);
     }
 

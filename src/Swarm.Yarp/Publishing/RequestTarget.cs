@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Transforms;
 
-namespace Swarm.Yarp.Serving;
+namespace Swarm.Yarp.Publishing;
 
 /// <summary>Keeps the path and the query of a request as the client sent them. The decoded path has the same text for %2F and %252F.</summary>
 internal static class RequestTarget
@@ -23,6 +23,33 @@ internal static class RequestTarget
         return ValueTask.CompletedTask;
     }
 
+    /// <summary>
+    /// Gets the path that the most tolerant server would read: it decodes the path once more, treats a backslash as a slash, and ignores empty
+    /// segments, parameters and spaces at the end of segments.
+    /// </summary>
+    /// <param name="path">The path as Kestrel has decoded and normalised it.</param>
+    /// <returns>The path. Null if such a server would find a dot segment, with which the request could leave its route.</returns>
+    public static string? ReadTolerantly(string path)
+    {
+        var read = new StringBuilder(path.Length);
+        foreach (string segment in Uri.UnescapeDataString(path).Split('/', '\\'))
+        {
+            ReadOnlySpan<char> name = segment.AsSpan();
+            name = (name.IndexOfAny(";?#\0") is >= 0 and var end ? name[..end] : name).Trim();
+            if (name is "." or "..")
+            {
+                return null;
+            }
+
+            if (name.Length > 0)
+            {
+                read.Append('/').Append(name);
+            }
+        }
+
+        return read.ToString();
+    }
+
     /// <summary>Gets the path and the query for a task or a redirect.</summary>
     /// <param name="context">The request.</param>
     /// <param name="path">The decoded path of the request, or its last segments.</param>
@@ -31,7 +58,7 @@ internal static class RequestTarget
         string raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?', 2)[0];
         string query = Escape(context.Request.QueryString.Value ?? "", "#");
 
-        // The normalised path has selected the route. Dot segments must not lead out of this route, also if a task decodes %2F first.
+        // The normalised path has selected the route. So the task must not get the original dot segments.
         if (!raw.StartsWith('/') || Uri.UnescapeDataString(raw).Split('/', '\\').Any(static segment => segment is "." or ".."))
         {
             return RequestUtilities.MakeDestinationAddress("http://task/", path, QueryString.Empty).AbsolutePath + query;

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Core;
+
+/// <summary>Makes text from other machines safe for logs and terminals. Thread-safe.</summary>
+public static class ForeignText
+{
+    /// <summary>
+    /// Replaces each character that is no text by a space: line breaks, the escape codes of terminals, and the marks that change the direction
+    /// of writing. So the text cannot forge or hide other lines.
+    /// </summary>
+    /// <param name="text">The text.</param>
+    /// <returns>One line of the same length.</returns>
+    public static string Clean(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return text.Any(IsUnsafe) ? string.Concat(text.Select(static c => IsUnsafe(c) ? ' ' : c)) : text;
+    }
+
+    private static bool IsUnsafe(char c) => char.IsControl(c) || (int)c is (>= 0x2028 and <= 0x202e) or (>= 0x2066 and <= 0x2069);
+}

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Swarm.Rpc;
+
+namespace Microsoft.AspNetCore.Hosting;
+
+/// <summary>Protects a node from the clients of other web servers in its process.</summary>
+public static class SwarmListenOptionsExtensions
+{
+    /// <summary>
+    /// Limits the connections of a listener, so that its clients cannot use up the files that the process may open. If there are too many,
+    /// the listener closes the oldest connection of the address with the most connections. Call this method before <c>UseHttps</c>.
+    /// </summary>
+    /// <param name="listen">The listener.</param>
+    /// <param name="max">The maximum number of connections, at least 1. Default: 1/32 of the files that the process may open, from 8 to 2,048.</param>
+    /// <returns>The listener.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The maximum is less than 1.</exception>
+    public static ListenOptions UseConnectionLimit(this ListenOptions listen, int? max = null)
+    {
+        ArgumentNullException.ThrowIfNull(listen);
+        ArgumentOutOfRangeException.ThrowIfLessThan(max ?? 1, 1, nameof(max));
+        var quota = new ConnectionQuota(max ?? OpenFiles.ForListener);
+        listen.Use(next =>
+            async connection =>
+            {
+                using IDisposable place = quota.Enter(connection.RemoteEndPoint, connection.Abort);
+                await next(connection);
+            }
+        );
+        return listen;
+    }
+}

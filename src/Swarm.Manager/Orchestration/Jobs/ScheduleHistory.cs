@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+
+namespace Swarm.Orchestration.Jobs;
+
+/// <summary>Records what became of the planned times of a job. It does not know how a run is executed. Not thread-safe.</summary>
+/// <param name="status">The stored status. It changes.</param>
+/// <param name="schedule">The schedule.</param>
+internal sealed class ScheduleHistory(ScheduleStatus status, JobSchedule schedule)
+{
+    public const int MaxEntries = 20;
+
+    private const int MaxRanges = 8;
+
+    // A run that hangs makes the schedule skip all later times. One slow run is not a problem.
+    private const int MaxSkipped = 3;
+
+    /// <summary>Gets the entry of the run that has not ended, or null.</summary>
+    public PlannedRun? Running => status.History.FirstOrDefault(static entry => entry.Outcome == Outcome.Running);
+
+    /// <summary>Gets the first planned time after a time that has not been handled before the clock was set back.</summary>
+    public DateTimeOffset? GetNext(DateTimeOffset after)
+    {
+        DateTimeOffset? next = schedule.GetNext(after);
+        while (next is { } time && FindHandledUntil(time) is { } last)
+        {
+            next = schedule.GetNext(last);
+        }
+
+        return next;
+    }
+
+    /// <summary>Gets the end of the handled times that include a time. Null if the time was not handled.</summary>
+    public DateTimeOffset? FindHandledUntil(DateTimeOffset time) =>
+        status.Handled.FirstOrDefault(range => range.First.ToTime() <= time && time <= range.Last.ToTime())?.Last.ToTime();
+
+    /// <summary>Adds a planned time. If no run starts, it joins the last entry that has the same reason.</summary>
+    public PlannedRun Add(DateTimeOffset time, Outcome outcome, string reason = "")
+    {
+        // If the clock is ahead, the times that start no run now will still come. So they must stay free.
+        if (outcome == Outcome.Running)
+        {
+            MarkHandled(time);
+        }
+
+        if (
+            outcome != Outcome.Running
+            && status.History is [.., var last]
+            && last.Outcome == outcome
+            && last.Reason == reason
+            && last.Times?.Last.ToTime() < time
+        )
+        {
+            last.Count++;
+            last.Times.Last = time.ToTimestamp();
+            return last;
+        }
+
+        var entry = new PlannedRun
+        {
+            Outcome = outcome,
+            Times = new PlannedRange { First = time.ToTimestamp(), Last = time.ToTimestamp() },
+            Count = 1,
+            Reason = reason,
+        };
+        status.History.Add(entry);
+        if (status.History.Count > MaxEntries)
+        {
+            status.History.Remove(status.History.First(static old => old.Outcome != Outcome.Running));
+        }
+
+        return entry;
+    }
+
+    /// <summary>Gets the entry that shows that the job does not do its work. Null if the last run has succeeded.</summary>
+    public PlannedRun? FindProblem() =>
+        Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped ? skipped
+        : status.History.LastOrDefault(static e => e.Outcome is Outcome.Ran or Outcome.Failed or Outcome.Missed)
+            is { Outcome: not Outcome.Ran } bad
+            ? bad
+        : null;
+
+    private bool FollowsHandled(DateTimeOffset time) =>
+        status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;
+
+    private void MarkHandled(DateTimeOffset time)
+    {
+        if (!FollowsHandled(time))
+        {
+            status.Handled.Add(new PlannedRange { First = time.ToTimestamp() });
+        }
+
+        status.Handled[^1].Last = time.ToTimestamp();
+        if (status.Handled.Count > MaxRanges)
+        {
+            status.Handled.RemoveAt(0);
+        }
+    }
+}

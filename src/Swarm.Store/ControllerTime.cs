@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Store;
+
+/// <summary>The time of a turn, and the start of waits that began at a stored time.</summary>
+/// <param name="Now">The time of the turn.</param>
+/// <param name="Since">The time when the controller was initialized: at the start of the term, or after the last step of the clock.</param>
+/// <param name="Step">How far the clock was set forward at <paramref name="Since"/>. Negative if it was set back, otherwise zero.</param>
+public readonly record struct ControllerTime(DateTimeOffset Now, DateTimeOffset Since, TimeSpan Step = default)
+{
+    /// <summary>Gets the time of a past event on the present clock. Use it to compute the end of a delay or a timeout.</summary>
+    /// <param name="stamp">The stored time of the event. It can be from a clock that was wrong.</param>
+    /// <returns>A time that is not later than <see cref="Now"/>.</returns>
+    public DateTimeOffset GetStart(DateTimeOffset stamp)
+    {
+        if (stamp > Now)
+        {
+            return Step < TimeSpan.Zero && stamp - Since < -Step ? stamp + Step : Since;
+        }
+
+        if (stamp < Since && Step > TimeSpan.Zero)
+        {
+            return Since - stamp > Step ? stamp + Step : Since;
+        }
+
+        return stamp;
+    }
+}
