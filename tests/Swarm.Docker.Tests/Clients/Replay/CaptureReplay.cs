@@ -23,7 +23,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
 
     private readonly Dictionary<string, string> _outputs = [];
     private readonly List<(CapturedRun Run, ClientProcess Client)> _background = [];
-    private TimeSpan _repeatLimit = TimeSpan.FromSeconds(10);
+    private TimeSpan _repeatLimit = Limit;
 
     /// <summary>
     /// Gets the time limit of a run. While many runs still differ, set SWARM_REPLAY_LIMIT to a small number of seconds. Then a run that
