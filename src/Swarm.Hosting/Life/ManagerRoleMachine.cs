@@ -80,7 +80,8 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         : Role == NodeRole.Manager ? SwarmNodeState.Manager
         : SwarmNodeState.Worker;
 
-    private bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
+    /// <summary>Gets whether the node is a manager, and was not removed from the Raft group.</summary>
+    public bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
 
     /// <summary>
     /// Gets whether a manager can never continue with its log: the log lost entries, or a part of it is damaged. Other failures of the

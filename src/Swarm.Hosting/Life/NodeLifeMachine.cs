@@ -51,6 +51,9 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         RequestDemotion,
         WaitForDemotion,
+
+        // The demotion stops the manager part, which can still have the response to the request. So an error no longer means a rejection.
+        Demoted,
         Force,
     }
 
@@ -124,7 +127,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             case NodeLifeInput.Cancel { Call: UserCall.Leave } when IsLeaving && _ending is null:
                 EndCall(new OperationCanceledException("the node stays in its cluster"));
                 break;
-            case NodeLifeInput.DemotionFailed failed when IsLeaving && _ending is null && _manager is { IsOut: false }:
+            case NodeLifeInput.DemotionFailed failed when IsLeaving && _ending is null && _leave == LeaveStep.WaitForDemotion:
                 EndCall(failed.Error);
                 break;
             case NodeLifeInput.Pause when IsRunning:
@@ -176,6 +179,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             case NodeLifeInput.ManagerStarted:
                 _isUsed = true;
                 _manager?.OnStarted(isNews: _call != UserCall.Enter, now);
+                _leave = _leave == LeaveStep.Demoted ? LeaveStep.RequestDemotion : _leave;
                 break;
             case NodeLifeInput.ManagerFailed failed when _ending is null && CanContinueAfter(failed):
                 _manager?.OnStartFailed(failed.Error, now);
@@ -222,6 +226,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         {
             _leave = LeaveStep.WaitForDemotion;
             _outputs.Add(new NodeLifeOutput.Demote());
+        }
+        else if (IsLeaving && _leave == LeaveStep.WaitForDemotion && !manager.MustWork)
+        {
+            _leave = LeaveStep.Demoted;
         }
     }
 

@@ -115,6 +115,7 @@ public sealed class DockerCliTests
             [ "$(containers {{{dockerHost}}})" = "$before" ] || { echo "containers were replaced" >&2; exit 1; }
             {{{blocks[4]}}}
             wait_until '[ "$(containers "$engine" | wc -l)" = 2 ]'
+            wait_until 'docker -H {{{dockerHost}}} info | grep "Is Manager: false"'
             DOCKER_HOST={{{dockerHost}}} bash -c '{{{blocks[5]}}}'
             {
             {{{blocks[6]}}}

@@ -192,6 +192,26 @@ public sealed class NodeLifeMachineTests
     }
 
     [Fact]
+    public void Leave_DemotionStopsTheManagerBeforeItsResponse_Continues()
+    {
+        EnterAsManager();
+        _machine.Step(new NodeLifeInput.ManagerStarted(), _now);
+        _machine.Step(new NodeLifeInput.AgentStarted(), _now);
+        Step<NodeLifeOutput.Demote>(new NodeLifeInput.Leave(Force: false));
+        _machine.Step(new NodeLifeInput.MemberRemoved(WithNode: false), _now);
+
+        var closed = new SwarmException(SwarmErrorCode.Aborted, "the connection was closed");
+        Assert.Empty(_machine.Step(new NodeLifeInput.DemotionFailed(closed), _now));
+
+        _machine.Step(new NodeLifeInput.ManagerStopped(), _now);
+        _machine.Step(new NodeLifeInput.ManagerDataDeleted(), _now);
+        Assert.Contains(
+            new NodeLifeOutput.StopAgent(EndTasks: true),
+            _machine.Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker), _now)
+        );
+    }
+
+    [Fact]
     public void Leave_DemotesAManagerFirst_AndARejectedDemotionChangesNothing()
     {
         EnterAsManager();
