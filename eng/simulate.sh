@@ -5,6 +5,8 @@
 #   cluster FIRST_SEED SEEDS [NODES] [TASKS] [FAULTS] [LOSS]
 #                                        a cluster that must run all tasks in the end (default: 500 seeds)
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
+#   hosts FIRST_SEED SEEDS [ACTIONS]     complete host programs with peers, work, schedules, scaling, networks, volumes and host names, under wrong clocks,
+#                                        copied directories, new addresses and pauses (default: 1,000 seeds). One seed and ACTIONS: as for managers
 #   managers FIRST_SEED SEEDS [ACTIONS]  complete managers; each node must end as commanded last (default: 20,000 seeds). With one seed, it prints
 #                                        everything that happens. ACTIONS selects some actions of this seed, for example 0,3,7
 #   peers FIRST_SEED SEEDS               first starts of nodes with the same peers; never two clusters (default: 1,000,000 seeds)
@@ -31,10 +33,17 @@ simulate_histories() {
   build_and_test tests/Swarm.Testing.Tests --filter-method '*RandomHistoryTests.AllOperations_*' --output Detailed
 }
 
+simulate_hosts() {
+  seeds "${1:-1}" "${2:-1000}"
+  export "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedHostsTests.RandomFaults_*'
+}
+
 simulate_managers() {
   seeds "${1:-1}" "${2:-20000}"
   export "${large_generation[@]}"
-  [ -z "${3:-}" ] || export SWARM_MANAGERS_SIM_ACTIONS=$3
+  [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
   build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedManagersTests.RandomScenarios_*'
 }
 

@@ -47,7 +47,7 @@ internal static class ClusterFlags
     {
         Description =
             "Number of ticks without a leader until a manager starts an election. Greater than --heartbeat-tick, at most 10000. "
-            + "A tick is 100 ms, or 1 s if SwarmKit managers are members",
+            + "A tick is 300 ms, or 1 s if SwarmKit managers are members",
         DefaultValueFactory = static _ => 10,
     };
 
@@ -167,7 +167,9 @@ internal static class ClusterFlags
             );
         }
 
-        var options = new ManagerConsensusOptions();
+        // Containers keep a machine busy, and they continue without a leader. So an election of 3 s to 6 s costs less than needless elections.
+        // If the process of the leader ends, the next election still starts at once.
+        var options = new ManagerConsensusOptions { TickInterval = TimeSpan.FromMilliseconds(300) };
         (options.Node.Core.ElectionTicks, options.Node.Core.HeartbeatTicks) = ((int)electionTick, (int)heartbeatTick);
         return options;
     }

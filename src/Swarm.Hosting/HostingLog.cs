@@ -278,4 +278,7 @@ internal static partial class HostingLog
         Message = "SwarmNodeOptions.Secret has only {Count} different characters, so a false peer can guess it. To create a secret, run 'openssl rand -hex 32'"
     )]
     public static partial void WeakSecret(ILogger logger, int count);
+
+    [LoggerMessage(EventId = 36, Level = LogLevel.Warning, Message = "node {Node} stops its parts: {Reason}")]
+    public static partial void Interrupted(ILogger logger, string node, string reason);
 }

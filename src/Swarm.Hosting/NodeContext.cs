@@ -37,6 +37,9 @@ internal sealed class NodeContext
         set => _options = value;
     }
 
+    /// <summary>Gets the options of the program, without the addresses that the node has selected.</summary>
+    public SwarmNodeOptions Configured => _configured;
+
     /// <summary>Gets whether to stop the tasks when the node stops. The host program can change this option until then.</summary>
     public bool StopsTasks => _configured.StopTasksOnShutdown;
 
@@ -143,6 +146,13 @@ internal sealed class NodeContext
             (options.Listen, options.Advertise, options.DataPathAddress) = (saved.Listen, saved.Advertise, saved.DataPath);
             _options = options;
         }
+    }
+
+    /// <summary>Uses the options of the program again, so that the node selects its addresses again. It also returns to its peers.</summary>
+    public void ResetOptions()
+    {
+        _options = _configured;
+        Peers ??= _credentials.Current is null && Dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
     }
 
     /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>

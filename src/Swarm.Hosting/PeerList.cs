@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -9,10 +8,9 @@ namespace Swarm.Hosting;
 
 /// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/>, and finds the entry of this node. Thread-safe.</summary>
 /// <param name="peers">The valid value of the option.</param>
-/// <param name="resolve">Resolves a name.</param>
+/// <param name="network">Resolves names, and knows the addresses of this machine.</param>
 /// <param name="time">The clock for the time limit of a name.</param>
-internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, CancellationToken, Task<IPAddress[]>> resolve, TimeProvider time)
-    : IManagerDiscovery
+internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork network, TimeProvider time) : IManagerDiscovery
 {
     private const int DefaultPort = 4242;
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
@@ -74,14 +72,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
             found.Add((all[i], await resolving[i]));
         }
 
-        Lazy<IPAddress[]> local = new(static () =>
-            [
-                .. NetworkInterface
-                    .GetAllNetworkInterfaces()
-                    .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
-                    .Select(static a => a.Address),
-            ]
-        );
+        Lazy<IPAddress[]> local = new(network.GetAddresses);
         (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsOwn(peer.Entry, peer.Addresses, options, local))];
         if (own.Length > 1)
         {
@@ -191,7 +182,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, Cancell
         {
             IPAddress[] all = FindLiteral(entry) is { } literal
                 ? [literal]
-                : await resolve(HostOf(entry), cancellationToken).WaitAsync(ResolveTimeout, time, cancellationToken);
+                : await network.Resolve(HostOf(entry), cancellationToken).WaitAsync(ResolveTimeout, time, cancellationToken);
             return Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork) is { Length: > 0 } preferred
                 ? preferred
                 : all;

@@ -35,7 +35,7 @@ public sealed class SwarmNode : IAsyncDisposable
         options.Validate();
         dependencies.JoinFile = options.JoinFile.Length > 0 ? new JoinFile(options.JoinFile) : null;
         dependencies.Peers =
-            options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Resolve, dependencies.Mailboxes.Time) : null;
+            options.Peers.Count > 0 ? new PeerList(options.Peers, dependencies.Network, dependencies.Mailboxes.Time) : null;
         _context = new NodeContext(options, dependencies);
         _telemetry = new NodeTelemetry(_context);
         _life = new NodeLife(_context, _telemetry);

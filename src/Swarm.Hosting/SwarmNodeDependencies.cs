@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
@@ -101,8 +100,8 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets or sets the list <see cref="SwarmNodeOptions.Peers"/>. The node sets it.</summary>
     internal PeerList? Peers { get; set; }
 
-    /// <summary>Gets the function that resolves the names of peers. Default: the resolver of the operating system.</summary>
-    internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+    /// <summary>Gets the names and addresses that the machine knows. Default: those of the operating system.</summary>
+    internal MachineNetwork Network { get; init; } = new();
 
     /// <summary>Gets the factory for the meter of the node's metrics. Default: the node creates its own meter.</summary>
     public IMeterFactory? Meters { get; init; }

@@ -101,7 +101,8 @@ public sealed class SwarmNodeOptions
     /// </remarks>
     public string FirstNode { get; set; } = "";
 
-    /// <summary>Gets or sets how long a node waits for <see cref="Peers"/> or for the cluster of <see cref="FirstNode"/> at its first start.</summary>
+    /// <summary>Gets or sets how long a node waits for its cluster at its first start: for <see cref="Peers"/>, <see cref="FirstNode"/> or
+    /// <see cref="JoinAddress"/>.</summary>
     /// <value>Default: 5 min, and no limit with <see cref="Peers"/>. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
     public TimeSpan ClusterTimeout
     {
@@ -262,8 +263,8 @@ public sealed class SwarmNodeOptions
     public bool StopTasksOnShutdown { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets the time limit for joining with <see cref="JoinAddress"/> at the first start. With <see cref="JoinFile"/> or
-    /// <see cref="FirstNode"/>, <see cref="ClusterTimeout"/> applies instead.
+    /// Gets or sets the time limit of <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/>, and for the start of the manager part.
+    /// <see cref="ClusterTimeout"/> limits the wait for the cluster in the options.
     /// </summary>
     /// <value>Default: 60 s.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(60);

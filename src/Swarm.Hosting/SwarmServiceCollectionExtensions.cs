@@ -133,6 +133,7 @@ public static class SwarmServiceCollectionExtensions
             JoinTokens = services.GetService<IJoinTokenProvider>(),
             TokenPublisher = services.GetService<IJoinTokenPublisher>(),
             Meters = services.GetService<IMeterFactory>(),
+            Network = services.GetService<MachineNetwork>() ?? new MachineNetwork(),
             Agent = new SwarmAgentOptions
             {
                 Networks = services.GetService<INodeNetworks>(),

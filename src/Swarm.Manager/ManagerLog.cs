@@ -20,4 +20,7 @@ internal static partial class ManagerLog
 
     [LoggerMessage(EventId = 215, Level = LogLevel.Error, Message = "A reactor of the host program failed. It starts again in {Wait}")]
     public static partial void ReactorFailed(ILogger logger, string wait, Exception error);
+
+    [LoggerMessage(EventId = 218, Level = LogLevel.Error, Message = "{Problem}")]
+    public static partial void SecondCluster(ILogger logger, string problem);
 }

@@ -105,13 +105,15 @@ public sealed class SwarmManager : IAsyncDisposable
         _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
         var gateways = new GatewayService(Writer);
         Mailbox hosts = Box("hosts");
-        HostKeeper CreateKeeper() => new(Writer, gateways, AcmeClient.OrderAsync, hosts, Log<HostKeeper>());
+        HostKeeper CreateKeeper() => new(Writer, gateways, options.OrderCertificate, hosts, Log<HostKeeper>());
         _parts.Add(new ReactorRunner(CreateKeeper, Writer, hosts, Log<HostKeeper>()));
         _group.OnFailure(watch.End);
         if (options.Managers is { } managers && _group.CanChange)
         {
             _parts.Add(new ManagerKeeper(managers, nodeId, Writer, ManagerStatuses, issuer, Box("manager-keeper"), Log<SwarmManager>()));
         }
+
+        _parts.Add(new ReactorRunner(() => new RestartLog(Log<RestartLog>()), Writer, Box("restart-log"), Log<RestartLog>()));
 
         foreach (Func<IReactor> create in options.Reactors)
         {
@@ -124,6 +126,7 @@ public sealed class SwarmManager : IAsyncDisposable
             _parts.Add(writer.Start, writer.DisposeAsync);
         }
 
+        SecondCluster = new SecondClusterGuard(Writer, time, Log<SwarmManager>());
         var backupLimits = new BackupOptions { MaxEntryBytes = options.Store.MaxEntryBytes };
         var controlLimits = new ControlServiceOptions { CanChangeManagers = _group.CanChange };
         PlacementOptions placement = new PlacementOptions().WithPlugins(options.PlacementPlugins);
@@ -153,7 +156,7 @@ public sealed class SwarmManager : IAsyncDisposable
                     Ext.Images.BindService(new ImagesService(requests)),
                     Control
                         .BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time))
-                        .With(new TraceFilter(time)),
+                        .With(SecondCluster, new TraceFilter(time)),
                     ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),
                     Api.Health.BindService(_health),
                     Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
@@ -198,6 +201,9 @@ public sealed class SwarmManager : IAsyncDisposable
     /// leader. Meanwhile, <see cref="StoreWriter.Committed"/> of the writer contains the last state that this manager has received.
     /// </summary>
     public DateTimeOffset? NoLeaderSince => _group.NoLeaderSince;
+
+    /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
+    internal SecondClusterGuard SecondCluster { get; }
 
     /// <summary>Numbers about the nodes that this manager serves.</summary>
     internal DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;

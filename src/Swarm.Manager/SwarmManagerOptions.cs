@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Scheduler;
 using Swarm.Security;
@@ -85,6 +86,10 @@ public sealed class SwarmManagerOptions
     /// Names of additional features to announce to other nodes. The manager always announces its own features. Default: none.
     /// </summary>
     public IReadOnlyList<string> Features { get; set; } = [];
+
+    /// <summary>Gets or sets the function that requests the certificate of a host name. A simulation replaces the ACME client.</summary>
+    internal Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> OrderCertificate { get; set; } =
+        AcmeClient.OrderAsync;
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>

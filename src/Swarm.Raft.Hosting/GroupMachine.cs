@@ -10,9 +10,13 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
     private readonly Lock _gate = new();
     private readonly PriorityQueue<TaskCompletionSource, ulong> _waiting = new();
     private volatile RaftAddresses _addresses = RaftAddresses.Empty;
+    private volatile Exception? _failure;
     private ulong _applied;
 
     internal RaftAddresses Addresses => _addresses;
+
+    /// <summary>Gets what the state machine of the program has thrown. It is set before any call fails because of it.</summary>
+    internal Exception? Failure => _failure;
 
     internal T Read<T>(Func<T> read)
     {
@@ -43,7 +47,7 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         lock (_gate)
         {
             // The log also contains membership changes, and an entry without data at the start of each term.
-            object? result = entry.Type == EntryType.Normal && !entry.Data.IsEmpty ? machine.Apply(entry) : null;
+            object? result = entry.Type == EntryType.Normal && !entry.Data.IsEmpty ? ApplyCommand(entry) : null;
             SetApplied(entry.Index);
             return new AppliedEntry(entry.Index, result);
         }
@@ -79,6 +83,19 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         }
 
         membersChanged();
+    }
+
+    private object? ApplyCommand(in LogEntry entry)
+    {
+        try
+        {
+            return machine.Apply(entry);
+        }
+        catch (Exception e)
+        {
+            _failure = e;
+            throw;
+        }
     }
 
     private void SetApplied(ulong index)

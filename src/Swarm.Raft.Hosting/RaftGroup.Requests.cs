@@ -108,14 +108,9 @@ public sealed partial class RaftGroup
             {
                 return await execute(node);
             }
-            catch (RaftException e) when (e.Code == RaftErrorCode.Stopped && _failure is { } failure)
+            catch (RaftException e) when (e.Code is RaftErrorCode.Stopped or RaftErrorCode.OutcomeUnknown && Failure is { } failure)
             {
-                throw new RaftException(
-                    $"This member of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GroupErrors.GetAdvice(failure, _options.Directory)}",
-                    e.Code,
-                    0,
-                    failure
-                );
+                throw new RaftException(DescribeFailure(failure), e.Code, 0, failure);
             }
             catch (RaftException e) when (IsWithoutEffect(e.Code) && !limit.IsCancellationRequested)
             {
@@ -219,6 +214,10 @@ public sealed partial class RaftGroup
 
             (ulong index, byte[] result) = await ExecuteHereAsync(node, (GroupRequestKind)request.Span[0], request[1..], stop);
             return GroupRequest.EncodeResult(index, result);
+        }
+        catch (RaftException e) when (e.Code is RaftErrorCode.Stopped or RaftErrorCode.OutcomeUnknown && Failure is { } failure)
+        {
+            return GroupRequest.EncodeError(new RaftException(DescribeFailure(failure), RaftErrorCode.OutcomeUnknown, 0));
         }
         catch (RaftException e)
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -63,7 +64,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
     public IRaftStateMachine StateMachine { get; }
 
     /// <summary>Gets the error that stopped this member; null if there was none. All later calls fail.</summary>
-    public Exception? Failure => _failure;
+    public Exception? Failure => _failure ?? _machine.Failure;
 
     /// <summary>
     /// Opens the directory, starts to listen and starts the member. Does not wait for a leader or for other members. If the directory is
@@ -160,6 +161,35 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
         _stop.Dispose();
     }
 
+    /// <summary>Unhealthy if this member cannot work again by itself. Degraded while the group has no leader, or a member is missing.</summary>
+    internal HealthCheckResult CheckHealth()
+    {
+        if (Failure is { } failure)
+        {
+            return HealthCheckResult.Unhealthy(DescribeFailure(failure), failure);
+        }
+
+        if (
+            (_lostMajority ?? (_machine.Addresses.IsRemoved(Id) ? $"This member was removed from the Raft group '{Name}'." : null)) is
+            { } problem
+        )
+        {
+            return HealthCheckResult.Unhealthy(problem);
+        }
+
+        ulong[] missing = [.. (_transport?.GetUnreachableMembers() ?? []).Intersect(Members.Keys)];
+        return Leader == 0 ? HealthCheckResult.Degraded(GroupErrors.DescribeNoLeader(Name, Members.Keys, missing))
+            : missing.Length > 0
+                ? HealthCheckResult.Degraded($"These members of the Raft group '{Name}' cannot be reached: {string.Join(", ", missing)}.")
+            : HealthCheckResult.Healthy();
+    }
+
+    private string GetAdvice(Exception failure) =>
+        GroupErrors.GetAdvice(failure, isInApply: _machine.Failure is not null, _options.Directory);
+
+    private string DescribeFailure(Exception failure) =>
+        $"Member {Id} of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GetAdvice(failure)}";
+
     private void OnMembersChanged()
     {
         _transport!.MembersChanged();
@@ -212,7 +242,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
                 group.Id,
                 group.Name,
                 reason.Message.TrimEnd('.'),
-                GroupErrors.GetAdvice(reason, group._options.Directory),
+                group.GetAdvice(reason),
                 reason is RaftStateException ? null : reason
             );
         }

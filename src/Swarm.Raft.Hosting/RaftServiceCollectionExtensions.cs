@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -14,7 +15,7 @@ public static class RaftServiceCollectionExtensions
     /// <summary>
     /// Adds this program as a member of a Raft group. The member starts and stops with the host. Call
     /// <see cref="RaftGroupBuilder.AddStateMachine"/> on the result. <see cref="RaftGroup"/> is then a keyed service with the name of the
-    /// group. If there is only one group, it is also a normal service.
+    /// group. If there is only one group, it is also a normal service. If the program has health checks, they include <c>raft-NAME</c>.
     /// </summary>
     /// <param name="services">The services of the host program.</param>
     /// <param name="name">The name of the group: 1 to 256 characters, the same on all members.</param>
@@ -40,6 +41,16 @@ public static class RaftServiceCollectionExtensions
         services.AddSingleton(new Registration(name));
         services.TryAddSingleton(FindOnly);
         services.AddSingleton<IHostedService>(s => s.GetRequiredKeyedService<RaftGroup>(name));
+        services.Configure<HealthCheckServiceOptions>(health =>
+            health.Registrations.Add(
+                new HealthCheckRegistration(
+                    $"raft-{name}",
+                    s => new GroupHealthCheck(s.GetRequiredKeyedService<RaftGroup>(name)),
+                    null,
+                    null
+                )
+            )
+        );
         return new RaftGroupBuilder(services, name);
     }
 
@@ -75,4 +86,10 @@ public static class RaftServiceCollectionExtensions
     }
 
     private sealed record Registration(string Name);
+
+    private sealed class GroupHealthCheck(RaftGroup group) : IHealthCheck
+    {
+        public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+            Task.FromResult(group.CheckHealth());
+    }
 }

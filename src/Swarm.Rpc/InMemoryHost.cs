@@ -46,7 +46,10 @@ internal sealed class InMemoryHost : IRpcTransport
         var listener = new InMemoryListener(
             _network,
             new LinkEnd(Name, mailbox),
-            InMemoryListener.KeyOf(address, options.IsLocal ? Name : null),
+            InMemoryListener.KeyOf(
+                address,
+                options.IsLocal || address.StartsWith(InMemoryNetwork.AllAddresses, StringComparison.Ordinal) ? Name : null
+            ),
             credentials,
             options
         );

@@ -53,15 +53,26 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     }
 
     [Fact]
-    public Task ManagerUnreachable_SaysWhichAddress()
+    public async Task ManagerUnreachable_WaitsAndSaysWhichAddress()
     {
         string address = $"127.0.0.1:{TestCluster.FreePort()}";
-        return RejectedAsync(
-            ["--join-addr", address, "--join-token", _cluster.WorkerToken],
+        string state = Path.Combine(_cluster.Directory, "waiting");
+        await using NodeProcess node = NodeProcess.Start(
+            "-d",
+            state,
+            "--executor",
+            "process",
+            "--join-addr",
             address,
-            "cannot connect",
-            "check the address"
+            "--join-token",
+            _cluster.WorkerToken
         );
+
+        await Eventually.TrueAsync("the node names the address", () =>
+            Task.FromResult(node.Output.Contains($"cannot connect to {address}", StringComparison.Ordinal))
+        );
+
+        Assert.Equal(0, await node.StopAsync());
     }
 
     [Fact]

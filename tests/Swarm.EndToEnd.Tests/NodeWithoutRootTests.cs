@@ -23,4 +23,26 @@ public sealed class NodeWithoutRootTests
 
         await cluster.WaitForReplicasAsync("web", "1/1");
     }
+
+    [Fact]
+    public async Task Node_OfAUserWithoutAHome_DoesNotStart_AndSaysWhy()
+    {
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("swarm-home-");
+        (await Tool.RunProgramAsync("chown", null, "54321", directory.FullName)).Succeeded();
+        string[] asUnknownUser = ["--reuid", "54321", "--regid", "54321", "--clear-groups", "env", "-u", "HOME", Tool.Path("swarmd")];
+        string[] node = ["-d", Path.Combine(directory.FullName, "node"), "--executor", "process", "--networks", "off"];
+        string[] listen =
+        [
+            "--listen-remote-api",
+            $"127.0.0.1:{TestCluster.FreePort()}",
+            "--listen-control-api",
+            Path.Combine(directory.FullName, "sock"),
+        ];
+
+        ToolResult result = await Tool.RunProgramAsync("setpriv", null, [.. asUnknownUser, .. node, .. listen]);
+
+        Assert.NotEqual(0, result.ExitCode);
+        Assert.Contains("Set the environment variable HOME", result.Error, StringComparison.Ordinal);
+        directory.Delete(recursive: true);
+    }
 }

@@ -65,7 +65,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
                 Mailboxes = _mailboxes,
                 Loggers = _loggers,
                 Discovery = discovery,
-                Resolve = resolve ?? Dns.GetHostAddressesAsync,
+                Network = new MachineNetwork { Resolve = resolve ?? Dns.GetHostAddressesAsync },
                 JoinTokens = tokens,
                 TokenPublisher = tokens as IJoinTokenPublisher,
             }

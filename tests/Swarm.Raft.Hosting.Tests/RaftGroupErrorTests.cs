@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting.Tests;
@@ -69,6 +72,27 @@ public sealed class RaftGroupErrorTests : IDisposable
         Assert.Equal(RaftErrorCode.Stopped, error.Code);
         Assert.Contains(advice, error.Message, StringComparison.Ordinal);
         Assert.Contains(advice, Assert.Single(_log.Events, static e => e.Id == 804).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Apply_Throws_TheCallerAndTheHealthCheckGetTheError()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddHealthChecks();
+        builder.Services.AddRaftGroup("votes", o => o.Directory = _home).AddStateMachine<Counter>();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+        RaftGroup group = host.Services.GetRequiredService<RaftGroup>();
+        HealthCheckService health = host.Services.GetRequiredService<HealthCheckService>();
+        await group.ProposeAsync(new byte[8]).WaitAsync(TestLimits.Hang);
+        Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
+
+        RaftException error = await Assert.ThrowsAsync<RaftException>(() => group.ProposeAsync(new byte[1]).WaitAsync(TestLimits.Hang));
+
+        Assert.IsType<ArgumentOutOfRangeException>(error.InnerException);
+        Assert.Contains("Change Apply", error.Message, StringComparison.Ordinal);
+        HealthReportEntry entry = (await health.CheckHealthAsync()).Entries["raft-votes"];
+        Assert.Equal((HealthStatus.Unhealthy, error.Message), (entry.Status, entry.Description));
     }
 
     [Fact]

@@ -29,7 +29,8 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     )
     {
         options.Validate();
-        DateTimeOffset start = time.GetUtcNow();
+        var clock = new MonotonicClock(time);
+        DateTimeOffset start = clock.Now;
         DateTimeOffset? convergedAt = null;
         ServiceProgress? reported = null;
         ServiceProgress? last = null;
@@ -43,7 +44,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 seen = seen with { Phase = ServicePhase.Converged, Reason = "" };
             }
 
-            DateTimeOffset now = time.GetUtcNow();
+            DateTimeOffset now = clock.Now;
             if (seen != last)
             {
                 (last, changedAt, nextExplanation, explanation) = (seen, now, _firstExplanation, "");
@@ -84,7 +85,8 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     /// <exception cref="SwarmException">DeadlineExceeded: a task has not ended in time.</exception>
     public async Task WaitForEndAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken)
     {
-        DateTimeOffset start = time.GetUtcNow();
+        var clock = new MonotonicClock(time);
+        DateTimeOffset start = clock.Now;
         while (true)
         {
             // A task without a node does not run. The cluster deletes it.
@@ -94,7 +96,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 return;
             }
 
-            TimeSpan waited = time.GetUtcNow() - start;
+            TimeSpan waited = clock.Now - start;
             if (waited >= options.Timeout)
             {
                 throw new SwarmException(

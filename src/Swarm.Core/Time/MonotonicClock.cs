@@ -2,8 +2,8 @@
 namespace Swarm.Core;
 
 /// <summary>
-/// A clock for code that must work correctly when someone changes the system time. Waits keep their intended length. Belongs to one
-/// mailbox.
+/// A clock for code that must work correctly when someone changes the system time. Waits keep their intended length.
+/// <see cref="Now"/> is thread-safe. <see cref="Stamp"/> belongs to one mailbox.
 /// </summary>
 /// <param name="time">The system time, which can change, and a monotonic counter.</param>
 internal sealed class MonotonicClock(TimeProvider time)

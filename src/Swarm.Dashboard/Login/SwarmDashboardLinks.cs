@@ -2,6 +2,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
+using Swarm.Core;
 using Swarm.Dashboard.Login;
 
 namespace Swarm.Dashboard;
@@ -23,6 +24,7 @@ public sealed class SwarmDashboardLinks
     private readonly Lock _lock = new();
     private readonly Queue<(string Code, LinkPermissions Permissions, DateTimeOffset ExpiresAt)> _links = new();
     private readonly TimeProvider _time;
+    private readonly MonotonicClock _clock;
 
     /// <summary>Creates an object without links.</summary>
     /// <param name="address">The address of the dashboard for browsers, for example <c>http://127.0.0.1:4280/</c>.</param>
@@ -38,6 +40,7 @@ public sealed class SwarmDashboardLinks
 
         Address = address.AbsoluteUri.EndsWith('/') ? address : new Uri(address.AbsoluteUri + "/");
         _time = time ?? TimeProvider.System;
+        _clock = new MonotonicClock(_time);
     }
 
     /// <summary>Gets the address of the dashboard. It ends with a slash.</summary>
@@ -58,7 +61,7 @@ public sealed class SwarmDashboardLinks
     internal DashboardLink Create(LinkPermissions permissions)
     {
         string code = RandomNumberGenerator.GetHexString(CodeLength, lowercase: true);
-        DateTimeOffset expiresAt = _time.GetUtcNow() + Lifetime;
+
         lock (_lock)
         {
             if (_links.Count == MaxLinks)
@@ -66,11 +69,11 @@ public sealed class SwarmDashboardLinks
                 _links.Dequeue();
             }
 
-            _links.Enqueue((code, permissions, expiresAt));
+            _links.Enqueue((code, permissions, _clock.Now + Lifetime));
         }
 
         // Browsers do not send the part after '#'. So the code is not in the logs of proxies.
-        return new DashboardLink(new Uri(Address, "login#" + code), expiresAt);
+        return new DashboardLink(new Uri(Address, "login#" + code), _time.GetUtcNow() + Lifetime);
     }
 
     /// <summary>Uses a link. It does not work a second time.</summary>
@@ -78,7 +81,7 @@ public sealed class SwarmDashboardLinks
     /// <returns>The permissions of the person. Null if the link was used, has expired, or never existed.</returns>
     internal LinkPermissions? Use(string code)
     {
-        DateTimeOffset now = _time.GetUtcNow();
+        DateTimeOffset now = _clock.Now;
         lock (_lock)
         {
             LinkPermissions? permissions = null;

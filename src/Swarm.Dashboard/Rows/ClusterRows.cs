@@ -88,6 +88,11 @@ internal sealed class ClusterRows : IClusterCopy
         SetNodeRows(before.Keys.Union(_managers.Keys, StringComparer.Ordinal));
     }
 
+    private bool IsCutOff() =>
+        _managers is { Count: > 2 }
+        && _managers.Values.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable).ToArray()
+            is [{ Leader: false }];
+
     /// <summary>Computes the rows of changed objects.</summary>
     /// <returns>The ids of all rows that are new, different or removed since the last call.</returns>
     public IReadOnlyCollection<string> TakeChanges()
@@ -184,7 +189,7 @@ internal sealed class ClusterRows : IClusterCopy
 
     private void SetNodeRow(Node node)
     {
-        NodeRow row = NodeRows.Create(node, _managers is null ? node.ManagerStatus : _managers.GetValueOrDefault(node.Id));
+        NodeRow row = NodeRows.Create(node, _managers is null ? node.ManagerStatus : _managers.GetValueOrDefault(node.Id), IsCutOff());
         SetRow(node.Id, _replaced.TryGetValue(node.Id, out string? reason) ? row with { Problem = reason } : row);
     }
 

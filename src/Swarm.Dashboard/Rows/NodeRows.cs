@@ -14,8 +14,11 @@ internal static class NodeRows
     /// <summary>Creates a row.</summary>
     /// <param name="node">The node.</param>
     /// <param name="manager">Its state as a manager. Null if it does not take part in the group of the managers.</param>
-    public static NodeRow Create(Node node, ManagerStatus? manager)
+    /// <param name="isCutOff">True if the manager that reports the state reaches no other manager. The fault can be its own network.</param>
+    public static NodeRow Create(Node node, ManagerStatus? manager, bool isCutOff = false)
     {
+        bool isUnreachable = manager is { Reachability: RaftMemberStatus.Types.Reachability.Unreachable };
+
         // A node gets the role before it joins the other managers. It is a manager when it can vote.
         NodeRole role = manager is null or { Leader: false, Reachability: RaftMemberStatus.Types.Reachability.Unknown }
             ? NodeRole.Worker
@@ -23,11 +26,17 @@ internal static class NodeRows
         NodeStatus status = node.Status ?? new NodeStatus();
         NodeSpec spec = node.Spec ?? new NodeSpec();
         NodeDescription description = node.Description ?? new NodeDescription();
-        return new NodeRow(node.Id, NameOf(node), RoleOf(role), Texts.Of(status.State), Texts.Of(spec.Availability))
+        return new NodeRow(
+            node.Id,
+            NameOf(node),
+            RoleOf(role),
+            Texts.Of(isUnreachable && isCutOff ? NodeStatus.Types.State.Unknown : status.State),
+            Texts.Of(spec.Availability)
+        )
         {
             NextRole = spec.DesiredRole == role ? null : RoleOf(spec.DesiredRole),
             IsLeader = manager is { Leader: true },
-            IsUnreachable = manager is { Reachability: RaftMemberStatus.Types.Reachability.Unreachable },
+            IsUnreachable = isUnreachable,
             Address = Texts.OrNull(status.Addr),
             Cpus = (description.Resources?.NanoCpus ?? 0) / NanoCpus,
             MemoryBytes = description.Resources?.MemoryBytes ?? 0,

@@ -42,4 +42,7 @@ internal sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     public void SaveClusterMarker(string clusterId) => _marker = new ClusterMarker(clusterId, "memory");
 
     public void Clear() => (_credentials, _root, _managers, _marker, _addresses, _port) = (null, null, [], null, null, 0);
+
+    /// <summary>Creates a copy, like a backup of the state directory.</summary>
+    public InMemoryNodeIdentityStore Copy() => (InMemoryNodeIdentityStore)MemberwiseClone();
 }

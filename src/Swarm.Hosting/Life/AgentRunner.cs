@@ -29,6 +29,8 @@ internal sealed class AgentRunner(
     Action<NodeLifeInput> report
 ) : IAgentObserver
 {
+    private const ulong InstanceStream = 4;
+
     private volatile SwarmAgent? _agent;
     private volatile bool _hasManagers;
     private CertificateRenewer? _renewer;
@@ -127,6 +129,12 @@ internal sealed class AgentRunner(
         if (!_hasManagers)
         {
             // This is the start of the only manager. The agent connects as soon as the manager part is running.
+            return;
+        }
+
+        if (reason.Contains(NodeInstances.CopyMessage, StringComparison.Ordinal))
+        {
+            Post(() => report(new NodeLifeInput.CopyFound()));
             return;
         }
 
@@ -242,6 +250,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;
+        options.EngineLabels[NodeInstances.Label] = $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
 
         return options;

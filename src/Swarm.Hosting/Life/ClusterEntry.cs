@@ -63,6 +63,11 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
     public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
     {
+        if (Dependencies.Transport is KestrelNodeTransport)
+        {
+            KestrelNodeTransport.RequireHome();
+        }
+
         (_bootstrap, _isNewCluster, HasTemporaryCertificate) = (null, false, false);
         if (Dependencies.ManagerState is { HasKeys: true })
         {
@@ -209,13 +214,21 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
     {
-        TimeSpan timeout = context.Options.StartTimeout;
+        // Machines start in any order, so a node waits for the manager in its options. A person who calls a method waits for the response.
+        bool waits = !context.Options.IsClusterOptional && context.JoinToken == context.Options.JoinToken;
+        TimeSpan timeout = waits ? context.Options.ClusterTimeout : context.Options.StartTimeout;
         using var limit = new CancellationTokenSource(timeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         IReadOnlyList<string> addresses = FindOtherAddresses();
         string shown = string.Join(", ", addresses);
         var join = new JoinOptions { Token = Token, Availability = context.Options.Availability };
-        join.MaxTries = Math.Max(join.MaxTries, 2 * addresses.Count);
+        join.MaxTries = waits ? int.MaxValue : Math.Max(join.MaxTries, 2 * addresses.Count);
+        string problem = "";
+        join.CallFailed = error =>
+        {
+            problem = $": {AddRecovery(error).Message}";
+            context.ReportWait($"the node cannot join yet{problem}");
+        };
         try
         {
             return await context.JoinAsync(addresses, join, linked.Token);
@@ -224,17 +237,20 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         {
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
-                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s"
+                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s{problem}"
             );
         }
-        catch (SwarmException e)
-            when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
-                && !e.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal)
-            )
+        catch (SwarmException e) when (AddRecovery(e) is var explained && explained != e)
         {
-            throw new SwarmException(e.Code, $"{e.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", e);
+            throw explained;
         }
     }
+
+    private static SwarmException AddRecovery(SwarmException error) =>
+        error.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
+        && !error.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal)
+            ? new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error)
+            : error;
 
     // All managers can have the same list. Nothing listens at the address of this node yet.
     private IReadOnlyList<string> FindOtherAddresses()

@@ -16,6 +16,8 @@ namespace Swarm.Hosting.Life;
 /// </summary>
 internal sealed class NodeLife : IDisposable
 {
+    private static readonly TimeSpan DemotionDelay = TimeSpan.FromSeconds(5);
+
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
     private readonly NodeLifeMachine _machine;
@@ -24,6 +26,7 @@ internal sealed class NodeLife : IDisposable
     private readonly Queue<NodeLifeInput> _inputs = new();
     private readonly Dictionary<UserCall, TaskCompletionSource> _calls = [];
     private readonly ManagerAddress _address;
+    private readonly AddressWatch _addressWatch;
     private readonly KnownManagers _managers;
     private readonly NodeKeys _keys;
     private readonly ClusterEntry _entry;
@@ -45,6 +48,7 @@ internal sealed class NodeLife : IDisposable
         _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
         _random = new SeededRandom(context.Dependencies.Seed, 2);
         _address = new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity);
+        _addressWatch = new AddressWatch(context, _address, () => Step(new NodeLifeInput.AddressChanged()));
         _managers = new KnownManagers(context, _address);
         _keys = new NodeKeys(context, () => _renewer?.RenewNow());
         _entry = new ClusterEntry(context, _keys, _managers);
@@ -56,7 +60,8 @@ internal sealed class NodeLife : IDisposable
             telemetry,
             OnManagerAccepted,
             logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
-            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode))
+            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)),
+            foundCopy: () => Step(new NodeLifeInput.CopyFound())
         );
         _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
         _managers.Found = _agent.AddManagers;
@@ -103,7 +108,11 @@ internal sealed class NodeLife : IDisposable
     public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
     {
         _telemetry.Reset();
-        return CallAsync(UserCall.Enter, new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster), cancellationToken);
+        return CallAsync(
+            UserCall.Enter,
+            new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster, HasPeers: _context.Peers is not null),
+            cancellationToken
+        );
     }
 
     /// <summary>Leaves the cluster and deletes its state.</summary>
@@ -228,6 +237,10 @@ internal sealed class NodeLife : IDisposable
             case NodeLifeOutput.Close close:
                 Run(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e));
                 break;
+            case NodeLifeOutput.ResetOptions:
+                _telemetry.Reset();
+                _context.ResetOptions();
+                break;
             case NodeLifeOutput.Demote:
                 Demote();
                 break;
@@ -289,6 +302,7 @@ internal sealed class NodeLife : IDisposable
             },
         };
         _renewer.Start(_stopping.Token);
+        _addressWatch.Start(_stopping.Token);
         _controlApi.Open();
     }
 
@@ -415,6 +429,10 @@ internal sealed class NodeLife : IDisposable
             case NodeLifeOutput.ManagerFailed failed:
                 OnManagerFailed(failed, nodeId);
                 break;
+            case NodeLifeOutput.Interrupted interrupted:
+                _telemetry.StateReason = interrupted.Reason;
+                HostingLog.Interrupted(_context.Logger, nodeId, interrupted.Reason);
+                break;
             case NodeLifeOutput.MemberRemoved:
                 HostingLog.TakenOut(_context.Logger, nodeId);
                 break;
@@ -439,7 +457,11 @@ internal sealed class NodeLife : IDisposable
             HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role);
         }
 
-        _calls.Remove(call, out TaskCompletionSource? waiting);
+        if (!_calls.Remove(call, out TaskCompletionSource? waiting) && call == UserCall.Enter)
+        {
+            OnEnteredAgain(error);
+        }
+
         if (error is null)
         {
             waiting?.SetResult();
@@ -450,11 +472,54 @@ internal sealed class NodeLife : IDisposable
         }
     }
 
+    // Only a leader can accept the demotion. So the log is deleted only if the cluster works without it.
+    private async void RequestNewLog(string nodeId, CancellationToken stopping)
+    {
+        while (
+            !stopping.IsCancellationRequested
+            && _context.Credentials.Current?.Role == NodeRole.Manager
+            && _telemetry.ManagerProblem.Length > 0
+        )
+        {
+            try
+            {
+                await Task.Delay(DemotionDelay, _context.Time, stopping);
+                await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, stopping);
+                return;
+            }
+            catch (Exception e) when (e is SwarmException or OperationCanceledException)
+            {
+                // The health check shows the problem until an attempt succeeds.
+            }
+        }
+    }
+
+    // No user waits for this start.
+    private void OnEnteredAgain(Exception? error)
+    {
+        if (error is null && Manager is not null)
+        {
+            _context.Mailbox.Post(() => OnPromoted?.Invoke());
+        }
+        else if (error is not (null or OperationCanceledException))
+        {
+            _telemetry.StateReason = error.Message;
+            HostingLog.OutsideCluster(_context.Logger, State, error.Message);
+        }
+    }
+
     private void OnManagerFailed(NodeLifeOutput.ManagerFailed failed, string nodeId)
     {
         string reason = failed.Error.Message;
         _telemetry.ManagerProblem = reason;
-        if (failed.RetryDelay is not { } delay)
+        if (failed.RetryDelay is null && _context.Options.Managers is not null)
+        {
+            _telemetry.ManagerProblem =
+                $"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log";
+            HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
+            RequestNewLog(nodeId, _stopping.Token);
+        }
+        else if (failed.RetryDelay is not { } delay)
         {
             _telemetry.ManagerProblem =
                 $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "

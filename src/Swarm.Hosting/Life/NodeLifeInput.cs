@@ -11,7 +11,8 @@ internal abstract record NodeLifeInput
     /// </summary>
     /// <param name="Otherwise">The action if the node does not belong to a cluster yet.</param>
     /// <param name="ForcesNewCluster">True if this start makes the node the only manager. Then an error of its log ends the start.</param>
-    internal sealed record Enter(EntryKind Otherwise, bool ForcesNewCluster = false) : NodeLifeInput;
+    /// <param name="HasPeers">True if the node can join again by itself, as a new node.</param>
+    internal sealed record Enter(EntryKind Otherwise, bool ForcesNewCluster = false, bool HasPeers = false) : NodeLifeInput;
 
     /// <summary>The user lets the node leave its cluster.</summary>
     /// <param name="Force">True to leave without a demotion.</param>
@@ -81,6 +82,12 @@ internal abstract record NodeLifeInput
 
     /// <summary>A manager rejected the agent, because the node was removed from the cluster.</summary>
     internal sealed record NodeRejected : NodeLifeInput;
+
+    /// <summary>Another program runs with the identity of this node, and has started earlier.</summary>
+    internal sealed record CopyFound : NodeLifeInput;
+
+    /// <summary>The machine no longer has the address that the node has selected, and has another one.</summary>
+    internal sealed record AddressChanged : NodeLifeInput;
 
     /// <summary>The demotion was rejected.</summary>
     internal sealed record DemotionFailed(Exception Error) : NodeLifeInput;

@@ -34,6 +34,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 
     // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
     private bool _isUsed;
+    private bool _hadSession;
 
     // The stages in their order. After Closing, the node is Closed again, or Stopped permanently.
     private enum Stage
@@ -114,12 +115,29 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         switch (input)
         {
+            case NodeLifeInput.CopyFound when _enter.HasPeers:
+                JoinAgain(NodeInstances.CopyMessage);
+                break;
+            case NodeLifeInput.CopyFound when _manager is not null && _ending is null && !IsLeaving:
+                string advice = $"{NodeInstances.CopyMessage}. Stop this program, empty its state directory, and let it join as a new node";
+                _outputs.Add(new NodeLifeOutput.Interrupted(advice));
+                End(new SwarmException(SwarmErrorCode.FailedPrecondition, advice), endsTasks: true);
+                break;
+            case NodeLifeInput.AddressChanged when IsRunning:
+                _outputs.Add(new NodeLifeOutput.Interrupted("this machine has another address. The node starts its parts again"));
+                _ending = End(null) with { EntersAgain = true };
+                break;
+            case NodeLifeInput.SessionOpened:
+                _hadSession = true;
+                _manager?.Process(input, now);
+                break;
             case NodeLifeInput.Enter enter when CanEnter:
                 (_stage, _call, _enter) = (Stage.Loading, UserCall.Enter, enter);
                 _outputs.Add(new NodeLifeOutput.LoadIdentity());
                 break;
             case NodeLifeInput.Cancel { Call: UserCall.Enter } when _call == UserCall.Enter:
-                End(new OperationCanceledException("the start of the node was cancelled"));
+                var cancelled = new OperationCanceledException("the start of the node was cancelled");
+                _ending = End(cancelled) is { EntersAgain: true } again ? again with { EntersAgain = false, Error = cancelled } : _ending;
                 break;
             case NodeLifeInput.Leave leave:
                 OnLeave(leave.Force);
@@ -200,6 +218,13 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     // Starts and stops the parts of a node that is in a cluster and stays there.
     private void Advance(ManagerRoleMachine manager, DateTimeOffset now)
     {
+        // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster.
+        if (manager.IsNodeRemoved && _enter.HasPeers && !_hadSession && !IsLeaving)
+        {
+            JoinAgain("the node was removed from the cluster while it was off");
+            return;
+        }
+
         manager.Advance(now);
         bool waitsForManager = manager.Role == NodeRole.Manager && !manager.HasTried;
 
@@ -259,7 +284,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 
     private void OnEntered(NodeLifeInput.Entered entered)
     {
-        (_stage, _origin, _isUsed) = (Stage.Open, entered.Origin, false);
+        (_stage, _origin, _isUsed, _hadSession) = (Stage.Open, entered.Origin, false, false);
         _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _outputs);
         if (_ending is null)
         {
@@ -276,6 +301,15 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         return failed.Error is OperationCanceledException
             || _call != UserCall.Enter
             || (failed.KnowsOthers && (_origin == IdentityOrigin.Loaded || (_origin == IdentityOrigin.LoadedAsMember && isLogFailure)));
+    }
+
+    private void JoinAgain(string reason)
+    {
+        if (_manager is not null && _ending is null && !IsLeaving)
+        {
+            _outputs.Add(new NodeLifeOutput.Interrupted($"{reason}. The node deletes its state, and joins its peers as a new node"));
+            _ending = End(null, endsTasks: true, deletesState: true) with { EntersAgain = true };
+        }
     }
 
     private void OnLeave(bool force)
@@ -303,9 +337,32 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         _outside = GetStateAfter(ending, error);
         (_stage, _manager, _ending) = (ending.IsFinal ? Stage.Stopped : Stage.Closed, null, null);
+        if (ending is { EntersAgain: true, IsFinal: false } && error is null)
+        {
+            // A start that has not ended continues to wait.
+            (_stage, _call, _startDeadline) = (Stage.Loading, UserCall.Enter, null);
+            _enter = _enter with { Otherwise = ending.DeletesState ? EntryKind.Join : EntryKind.None, ForcesNewCluster = false };
+            _outputs.Add(new NodeLifeOutput.ResetOptions());
+            _outputs.Add(new NodeLifeOutput.LoadIdentity());
+            return;
+        }
+
+        if (ending.EntersAgain && error is not null && _call == UserCall.None)
+        {
+            _outside = SwarmNodeState.Failed;
+            _outputs.Add(new NodeLifeOutput.Interrupted(error.Message));
+        }
+
         if (_call == UserCall.Enter)
         {
-            EndCall(ending.Error ?? (ending.IsFinal ? new OperationCanceledException("the node was stopped during its start") : null));
+            EndCall(
+                ending.Error
+                    ?? (
+                        ending.IsFinal ? new OperationCanceledException("the node was stopped during its start")
+                        : ending.EntersAgain ? error
+                        : null
+                    )
+            );
         }
         else if (_call == UserCall.Pause)
         {
@@ -363,6 +420,9 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     /// <param name="IsFinal">Whether the node stops permanently.</param>
     private sealed record Ending(Exception? Error, bool EndsTasks, bool DeletesState, bool IsFinal = false)
     {
+        /// <summary>Gets whether the node enters its cluster again by itself.</summary>
+        public bool EntersAgain { get; init; }
+
         public bool IsFailure => Error is not (null or OperationCanceledException);
     }
 }

@@ -47,6 +47,13 @@ internal abstract record NodeLifeOutput
     /// <param name="DeletesState">True to delete the state of the cluster after that.</param>
     internal sealed record Close(bool DeletesState) : NodeLifeOutput;
 
+    /// <summary>Use the addresses and the peers of the options again, because the node enters its cluster again.</summary>
+    internal sealed record ResetOptions : NodeLifeOutput;
+
+    /// <summary>Report that the node stops its parts without a call of the user.</summary>
+    /// <param name="Reason">The reason, with what happens next or what to do.</param>
+    internal sealed record Interrupted(string Reason) : NodeLifeOutput;
+
     /// <summary>Report the result of a call to the user.</summary>
     /// <param name="Call">The call.</param>
     /// <param name="Error">The error. Null after success.</param>

@@ -20,6 +20,7 @@ namespace Swarm.Hosting;
 /// <param name="accepted">Called in the node's mailbox when the other managers have accepted this one.</param>
 /// <param name="logFailed">Called in the node's mailbox when the log of the running manager part has failed.</param>
 /// <param name="removed">Called in the node's mailbox when the other managers have removed this one. True if they also removed the node.</param>
+/// <param name="foundCopy">Called in the node's mailbox when this manager is already running on another machine.</param>
 internal sealed class ManagerRunner(
     NodeContext context,
     NodeKeys keys,
@@ -28,7 +29,8 @@ internal sealed class ManagerRunner(
     NodeTelemetry telemetry,
     Action accepted,
     Action<Exception> logFailed,
-    Action<bool> removed
+    Action<bool> removed,
+    Action foundCopy
 )
 {
     /// <summary>The name of the setting for the address on which a manager listens.</summary>
@@ -79,6 +81,12 @@ internal sealed class ManagerRunner(
         bool isSaving = false;
         try
         {
+            if (await RunsElsewhereAsync(part, cancellationToken))
+            {
+                foundCopy();
+                throw new OperationCanceledException(NodeInstances.CopyMessage);
+            }
+
             part.Server = await ServeAsync(part.Manager, cancellationToken);
             if (isNewCluster || Dependencies.ManagerState is null)
             {
@@ -165,6 +173,18 @@ internal sealed class ManagerRunner(
         }
     }
 
+    // Two members with one id could vote twice in a term. So a manager with a new address first calls itself at its former address.
+    private async Task<bool> RunsElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
+    {
+        string nodeId = context.Current.NodeId;
+        if (part.Consensus?.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsOwn(former))
+        {
+            return false;
+        }
+
+        return await new ManagerProbe(context.CreateConnector(), context.Time).RespondsAsync(nodeId, former, cancellationToken);
+    }
+
     private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) =>
         _logs.OpenAsync(accepted, isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping), cancellationToken);
 
@@ -210,6 +230,7 @@ internal sealed class ManagerRunner(
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsLastCertificate = manager.IsLastCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
+            CertificateRejected = manager.SecondCluster.OnRejected,
             Time = context.Time,
         };
         return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);

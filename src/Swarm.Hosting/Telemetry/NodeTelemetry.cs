@@ -149,7 +149,7 @@ internal sealed class NodeTelemetry : IDisposable
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,
-            ManagerProblem = ManagerProblem,
+            ManagerProblem = manager?.SecondCluster.Problem is { Length: > 0 } refusal ? refusal : ManagerProblem,
             AgentProblem = Agent()?.Problem ?? "",
             Managers = State is SwarmNodeState.Worker or SwarmNodeState.Manager
                 ? ManagerAddresses()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Security;
 
@@ -38,4 +39,21 @@ public sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILogge
 
     /// <inheritdoc/>
     public int SelectPort(IPAddress address, int preferred) => NodeAddresses.SelectPort(address, preferred);
+
+    // On Linux, .NET reads the certificate stores of the user for each TLS connection. Without a home directory, all connections would fail.
+    internal static void RequireHome()
+    {
+        // The name is empty if the user has no account, which would name a home directory.
+        if (
+            OperatingSystem.IsLinux()
+            && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME"))
+            && Environment.UserName.Length == 0
+        )
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the user of this program has no home directory, and TLS in .NET needs one. Set the environment variable HOME to any directory."
+            );
+        }
+    }
 }

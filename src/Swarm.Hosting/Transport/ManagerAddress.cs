@@ -18,6 +18,9 @@ internal sealed class ManagerAddress(Func<SwarmNodeOptions> getOptions, INodeTra
     /// <summary>Gets the address that other nodes use.</summary>
     public string Advertised => _advertised ??= NodeAddresses.GetAdvertisedAddress(getOptions().Advertise, Listen);
 
+    /// <summary>Gets the address that other nodes use. Empty if the manager part does not run.</summary>
+    public string Selected => _advertised ?? "";
+
     /// <summary>Gets the address on which the manager part listens.</summary>
     public string Listen => _selected ?? getOptions().Listen;
 

@@ -74,11 +74,15 @@ internal static class HostedWork
 
     private static async Task RunAsync(IHostedService service, CancellationToken stop, CancellationToken end)
     {
-        var stopRequested = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using CancellationTokenRegistration registration = stop.Register(stopRequested.SetResult);
+        var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
+
         await service.StartAsync(end);
-        Task ended = (service as BackgroundService)?.ExecuteTask ?? stopRequested.Task;
-        await Task.WhenAny(ended, stopRequested.Task);
+        Task ended = (service as BackgroundService)?.ExecuteTask ?? mustStop.Task;
+
+        // Task.WhenAny would continue on the thread pool, where a simulation cannot follow.
+        ended.GetAwaiter().OnCompleted(() => mustStop.TrySetResult());
+        await mustStop.Task;
 
         // A host also calls this method after the work has ended. The token would only end the wait for the work.
         await service.StopAsync(CancellationToken.None);

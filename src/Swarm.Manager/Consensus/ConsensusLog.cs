@@ -41,11 +41,9 @@ internal static partial class ConsensusLog
         EventId = 211,
         Level = LogLevel.Warning,
         Message = "The cluster has no leader since {Since:u} and rejects changes: "
-            + "{Answering} of {Managers} managers are reachable, at least {Needed} are required. "
-            + "Start these managers, or restore their network: {Missing}. "
-            + LeaderForwarding.HowToRecover
+            + "{Answering} of {Managers} managers are reachable, at least {Needed} are required. {Advice}"
     )]
-    public static partial void QuorumLost(ILogger logger, int answering, int managers, int needed, DateTimeOffset since, string missing);
+    public static partial void QuorumLost(ILogger logger, int answering, int managers, int needed, DateTimeOffset since, string advice);
 
     [LoggerMessage(
         EventId = 212,

@@ -49,7 +49,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
             loggers.CreateLogger<LeaderForwarding>()
         );
         var statuses = new ManagerStatusUpdater(context.Statuses, consensus, writer, leaders, mailboxes.Create("roster"), logger);
-        _forwarding.GetMissingManagers = () => statuses.MissingManagers;
+        _forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
         var search = new ManagerSearch(consensus, _address, mailboxes.Create("manager-search"), logger);
         var unlockKey = new UnlockKeyWatch(
             writer.Feed,

@@ -87,7 +87,11 @@ internal abstract record DispatcherCommand(string Name)
         {
             NodeDescription? description = write.Description is null
                 ? null
-                : HostnameClaims.Complete(state, node, KnownCertificates.Complete(node, KeepLast(node, write.Description)));
+                : HostnameClaims.Complete(
+                    state,
+                    node,
+                    KnownCertificates.Complete(node, NodeInstances.Complete(node, KeepLast(node, write.Description)))
+                );
             var status = new NodeStatus
             {
                 State = write.State,

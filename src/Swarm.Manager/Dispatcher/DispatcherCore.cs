@@ -360,6 +360,11 @@ internal sealed partial class DispatcherCore : IReactorCore
     {
         Node node = (_isServing ? _view.Get<Node>(nodeId) : throw NoLeader())
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node not registered: {nodeId}");
+        if (NodeInstances.IsCopy(node, description))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeInstances.CopyMessage);
+        }
+
         return description?.CalculateSize() > MaxDescriptionBytes
             ? throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,

@@ -28,8 +28,7 @@ internal sealed class Reactor : IAsyncDisposable
     private readonly IReactorCore _core;
     private readonly Action<ReactorOutput>? _execute;
     private readonly ILogger _logger;
-    private readonly DateTimeOffset _start;
-    private readonly long _startStamp;
+    private readonly MonotonicClock _clock;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<long, ChannelWriter<object>> _streams = [];
@@ -57,8 +56,7 @@ internal sealed class Reactor : IAsyncDisposable
         _core = core;
         _execute = execute;
         _logger = logger ?? NullLogger.Instance;
-        _start = mailbox.Time.GetUtcNow();
-        _startStamp = mailbox.Time.GetTimestamp();
+        _clock = new MonotonicClock(mailbox.Time);
         _timer = mailbox.Time.CreateTimer(
             static state => ((Reactor)state!).OnTimerFired(),
             this,
@@ -88,7 +86,7 @@ internal sealed class Reactor : IAsyncDisposable
     private bool IsRunning => _feed is not null && !_stopped;
 
     // Do not use the wall clock. If somebody changes it, heartbeats would seem to be missing.
-    private DateTimeOffset Now => _start + Mailbox.Time.GetElapsedTime(_startStamp);
+    private DateTimeOffset Now => _clock.Now;
 
     /// <summary>Starts to process changes of the store.</summary>
     public void Start()

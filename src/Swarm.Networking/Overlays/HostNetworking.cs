@@ -26,6 +26,7 @@ public sealed class HostNetworking : IAsyncDisposable
     private const int MaxPasses = 4;
     private readonly Lock _gate = new();
     private readonly HostNetworkingOptions _options;
+    private readonly long _started;
     private readonly ManagedNamespaces _namespaces;
     private readonly OverlayPlan _plan;
     private readonly PortReservations _ports;
@@ -45,6 +46,7 @@ public sealed class HostNetworking : IAsyncDisposable
     public HostNetworking(HostNetworkingOptions? options = null)
     {
         _options = options ?? new HostNetworkingOptions();
+        _started = _options.Time.GetTimestamp();
         _options.Validate();
         Capabilities = NetworkingCapabilities.Probe();
         Balancer = _options.Balancer
@@ -308,13 +310,16 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
+    // Only durations matter here, so the system time must have no effect.
+    private DateTimeOffset Now => DateTimeOffset.UnixEpoch + _options.Time.GetElapsedTime(_started);
+
     private static string Describe(string name, object what) => $"{(name.Length > 0 ? name : "host")}: {what}";
 
     private TimeSpan GetDelay()
     {
         lock (_gate)
         {
-            TimeSpan wait = _namespaces.NextRemoval is { } due ? due - _options.Time.GetUtcNow() : _options.RepairInterval;
+            TimeSpan wait = _namespaces.NextRemoval is { } due ? due - Now : _options.RepairInterval;
             return wait < TimeSpan.Zero ? TimeSpan.Zero
                 : wait < _options.RepairInterval ? wait
                 : _options.RepairInterval;
@@ -356,7 +361,7 @@ public sealed class HostNetworking : IAsyncDisposable
         HostNetworks safe = _encryption.Apply(desired, isRead, changes, failures);
         safe = _onDemand.Check(safe, isRead, failures);
         IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(_ports.Reserve(safe, failures), _dnsServers, _forwarding.Check(desired));
-        DateTimeOffset now = _options.Time.GetUtcNow();
+        DateTimeOffset now = Now;
         HashSet<string> open = [.. plans.Select(static p => p.Namespace)];
         for (int pass = 0; pass < MaxPasses && open.Count > 0; pass++)
         {

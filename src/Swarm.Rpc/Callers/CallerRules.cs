@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Security;
 
 namespace Swarm.Rpc;
 
@@ -38,4 +39,7 @@ public abstract class CallerRules
     /// methods of the Swarm API. To serve other methods, set your own function.
     /// </summary>
     public Func<string, AllowedCallers> Roles { get; set; } = MethodRoles.Of;
+
+    /// <summary>Gets or sets the action that receives the subject of a certificate that the server does not trust. Anybody can forge it.</summary>
+    internal Action<CertificateSubject> CertificateRejected { get; set; } = static _ => { };
 }

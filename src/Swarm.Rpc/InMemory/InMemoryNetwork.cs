@@ -16,6 +16,9 @@ namespace Swarm.Rpc;
 /// </remarks>
 internal sealed class InMemoryNetwork
 {
+    /// <summary>The address of a listener that accepts calls at each address of its host.</summary>
+    internal const string AllAddresses = "0.0.0.0";
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, InMemoryListener> _listeners = new(StringComparer.Ordinal);
     private readonly LinkedList<InMemoryLink> _links = new();
@@ -117,7 +120,12 @@ internal sealed class InMemoryNetwork
         lock (_gate)
         {
             return _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, null))
-                ?? _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, fromHost));
+                ?? _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, fromHost))
+                ?? (
+                    address.Split(':') is [var name, var port] && Options.FindHost(fromHost, name) is { } host
+                        ? _listeners.GetValueOrDefault(InMemoryListener.KeyOf($"{AllAddresses}:{port}", host))
+                        : null
+                );
         }
     }
 

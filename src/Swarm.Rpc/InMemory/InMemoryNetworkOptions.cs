@@ -35,6 +35,9 @@ internal sealed class InMemoryNetworkOptions
     /// <summary>Gets whether responses and <see cref="InMemory.DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
     internal bool PassesObjects { get; init; }
 
+    /// <summary>Gets the function that finds the host with a name or an IP address, for a calling host. Default: it finds none.</summary>
+    internal Func<string, string, string?> FindHost { get; init; } = static (_, _) => null;
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     internal void Validate()

@@ -4,6 +4,7 @@ using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Networks;
@@ -24,6 +25,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     private readonly Dictionary<string, int> _leases = new(StringComparer.Ordinal);
     private readonly NetworkProblems _problems = new();
     private readonly UserContainers _users = new(access, logger);
+    private readonly MonotonicClock _clock = new(time);
     private volatile string _problem = "";
 
     /// <summary>The reason why containers cannot join a network, in one line. Empty if all networks work.</summary>
@@ -82,7 +84,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     public async Task RetryAsync(string nodeId, CancellationToken cancellationToken)
     {
         IReadOnlyList<ContainerNetwork> due = [];
-        Change(problems => due = problems.GetDue(time.GetUtcNow()));
+        Change(problems => due = problems.GetDue(_clock.Now));
         foreach (ContainerNetwork network in due)
         {
             try
@@ -227,7 +229,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
         catch (TaskControllerException e)
         {
-            Change(problems => problems.Add(network, e.Message, time.GetUtcNow()));
+            Change(problems => problems.Add(network, e.Message, _clock.Now));
             throw;
         }
     }

@@ -32,6 +32,7 @@ internal sealed class TestNodeProgram : IAsyncDisposable
         services.AddSingleton(dependencies.Mailboxes);
         services.AddSingleton(dependencies.Mailboxes.Time);
         services.AddSingleton(dependencies.Ids);
+        services.AddSingleton(dependencies.Issuer);
         services.AddSingleton(dependencies.Identity);
         services.AddSingleton(dependencies.Tasks);
         services.AddSingleton(dependencies.Transport);
@@ -81,7 +82,7 @@ internal sealed class TestNodeProgram : IAsyncDisposable
     public void Kill() => _lifetime.NotifyStopped();
 
     /// <summary>Stops the hosted services and the node.</summary>
-    public async ValueTask DisposeAsync()
+    public async Task StopAsync()
     {
         _lifetime.StopApplication();
         foreach (IHostedService service in _services.GetServices<IHostedService>().Reverse())
@@ -90,6 +91,12 @@ internal sealed class TestNodeProgram : IAsyncDisposable
         }
 
         _lifetime.NotifyStopped();
+    }
+
+    /// <summary>Stops the program, and disposes its services. This continues on the thread pool.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
         await _services.DisposeAsync();
     }
 

@@ -17,7 +17,8 @@ public sealed class SimulatedHost : IMailboxFactory
         Loop = loop;
         Name = name;
         Id = id;
-        Time = new SimulatedTimeProvider(this, clockOffset);
+        ClockOffset = clockOffset;
+        Time = new SimulatedTimeProvider(this);
         TimerContext = (SimulatedMailbox)Create("timers");
     }
 
@@ -33,7 +34,12 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <inheritdoc/>
     public TimeProvider Time { get; }
 
+    /// <summary>Gets or sets the difference between the system time of this host and <see cref="SimulationLoop.Now"/>. Timers do not change with it.</summary>
+    public TimeSpan ClockOffset { get; set; }
+
     internal int Id { get; }
+
+    internal DateTimeOffset PausedUntil { get; private set; }
 
     // The name of a mailbox whose timestamps do not advance in SimulationLoop.Skip.
     internal string? MailboxWithoutSkips { get; set; }
@@ -44,8 +50,7 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <inheritdoc/>
     public Mailbox Create(string name)
     {
-        TimeProvider time =
-            name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, Time.GetUtcNow() - Loop.Now, countsSkips: false) : Time;
+        TimeProvider time = name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, countsSkips: false) : Time;
         var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time);
         _mailboxes.Add(mailbox);
         return mailbox;
@@ -66,6 +71,25 @@ public sealed class SimulatedHost : IMailboxFactory
         }
 
         mailbox.Block(time);
+    }
+
+    /// <summary>Pauses all programs of the host, like <c>SIGSTOP</c>. Their work and their timers wait until the time has passed.</summary>
+    /// <param name="time">The duration of the pause. Must be greater than zero.</param>
+    /// <exception cref="InvalidOperationException">The host is already paused.</exception>
+    public void Pause(TimeSpan time)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
+        if (PausedUntil > Loop.Now)
+        {
+            throw new InvalidOperationException($"host {Name} is already paused");
+        }
+
+        PausedUntil = Loop.Now + time;
+        foreach (SimulatedMailbox mailbox in _mailboxes)
+        {
+            Loop.Remove(mailbox);
+            mailbox.Block(time);
+        }
     }
 
     /// <summary>

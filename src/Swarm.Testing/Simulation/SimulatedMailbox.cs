@@ -66,8 +66,9 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
 
     private void Unblock()
     {
+        bool wasBlocked = _isBlocked;
         _isBlocked = false;
-        if (_queue.Count > 0)
+        if (wasBlocked && _queue.Count > 0)
         {
             host.Loop.MarkReady(this);
         }

@@ -2,13 +2,13 @@
 namespace Swarm.Simulation;
 
 /// <summary>The clock of one simulated host.</summary>
-internal sealed class SimulatedTimeProvider(SimulatedHost host, TimeSpan offset, bool countsSkips = true) : TimeProvider
+internal sealed class SimulatedTimeProvider(SimulatedHost host, bool countsSkips = true) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
-    public override DateTimeOffset GetUtcNow() => host.Loop.Now + offset;
+    public override DateTimeOffset GetUtcNow() => host.Loop.Now + host.ClockOffset;
 
     public override long GetTimestamp() => host.Loop.Now.UtcTicks - (countsSkips ? 0 : host.Loop.Skipped.Ticks);
 
@@ -36,6 +36,12 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
     public void Fire()
     {
         _due = null;
+        if (host.PausedUntil > host.Loop.Now)
+        {
+            Arm(host.PausedUntil - host.Loop.Now);
+            return;
+        }
+
         if (_period > TimeSpan.Zero)
         {
             Arm(_period);

@@ -94,7 +94,7 @@ public sealed class PeerListTests
             )
         );
 
-    private static PeerList Create(string peers) => new(peers.Split(' '), Resolve, TimeProvider.System);
+    private static PeerList Create(string peers) => new(peers.Split(' '), new MachineNetwork { Resolve = Resolve }, TimeProvider.System);
 
     private static Task<IPAddress[]> Resolve(string name, CancellationToken cancellationToken) =>
         Task.FromResult(

@@ -12,7 +12,7 @@ public sealed class SimulatedManagersTests
     private const int AllSeeds = 100;
 
     // The script sets this variable.
-    private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_MANAGERS_SIM_ACTIONS");
+    private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS");
 
     [Fact]
     public void RandomScenarios_EndAsCommandedLast()
@@ -25,7 +25,11 @@ public sealed class SimulatedManagersTests
         }
 
         var reports = new List<string>();
-        var scenarios = new SimulatedScenarios(seeds, TestSeeds.AreChosen ? Console.WriteLine : reports.Add);
+        var scenarios = new SimulatedScenarios(
+            seeds,
+            static seed => new SimulatedScenario(seed),
+            TestSeeds.AreChosen ? Console.WriteLine : reports.Add
+        );
         IReadOnlyCollection<ulong> failed = scenarios.Run();
 
         Assert.True(failed.Count == 0, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
@@ -33,7 +37,7 @@ public sealed class SimulatedManagersTests
         // If a kind of action never had an effect, the scenarios did not test it.
         if (seeds.Length >= AllSeeds)
         {
-            Assert.All(Enum.GetValues<SimulatedActionKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
+            Assert.All(Enum.GetNames<SimulatedActionKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
         }
     }
 

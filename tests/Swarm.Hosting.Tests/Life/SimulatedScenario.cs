@@ -6,8 +6,10 @@ namespace Swarm.Hosting.Tests.Life;
 /// </summary>
 /// <param name="Seed">The seed of the actions and of all other random choices.</param>
 /// <param name="Kept">The indexes of the actions to execute, from 0. The others are left out.</param>
-internal sealed record SimulatedScenario(ulong Seed, IReadOnlyList<int> Kept)
+internal sealed record SimulatedScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
+    public override string Name => "managers";
+
     private const int Nodes = 4;
     private const int Actions = 15;
 
@@ -24,7 +26,7 @@ internal sealed record SimulatedScenario(ulong Seed, IReadOnlyList<int> Kept)
     /// <summary>Runs the scenario.</summary>
     /// <param name="keepsLogs">True if the history contains the logs of the nodes.</param>
     /// <returns>The error, if a node did not do what was commanded last, and everything that happened.</returns>
-    public SimulatedResult Run(bool keepsLogs = false)
+    public override SimulatedResult Run(bool keepsLogs = false)
     {
         IReadOnlyList<SimulatedAction> actions = SimulatedAction.CreateActions(Seed, Nodes, Actions, LosesDirectories);
         using var cluster = new SimulatedManagers(Seed, Nodes, keepsLogs: keepsLogs);
@@ -52,28 +54,6 @@ internal sealed record SimulatedScenario(ulong Seed, IReadOnlyList<int> Kept)
             error = e.ToString();
         }
 
-        return new SimulatedResult(error, cluster.History, cluster.Effects);
-    }
-
-    /// <summary>Leaves out actions, as long as the scenario still fails.</summary>
-    /// <returns>A scenario that fails, possibly with another error. It is usually much shorter.</returns>
-    public SimulatedScenario Shrink()
-    {
-        SimulatedScenario shortest = this;
-        for (int size = (Kept.Count + 1) / 2; size > 0; size /= 2)
-        {
-            // Start at the end. Then the positions of the earlier actions stay the same.
-            for (int end = shortest.Kept.Count; end > 0; end -= size)
-            {
-                int start = Math.Max(0, end - size);
-                var shorter = this with { Kept = [.. shortest.Kept.Take(start), .. shortest.Kept.Skip(end)] };
-                if (shorter.Run().Error is not null)
-                {
-                    shortest = shorter;
-                }
-            }
-        }
-
-        return shortest;
+        return new SimulatedResult(error, cluster.History, cluster.Effects.ToDictionary(static e => $"{e.Key}", static e => e.Value));
     }
 }

@@ -4,23 +4,25 @@ using System.Diagnostics;
 
 namespace Swarm.Hosting.Tests.Life;
 
-/// <summary>Runs many <see cref="SimulatedScenario"/>s at the same time, one on each processor.</summary>
+/// <summary>Runs many <see cref="Scenario"/>s at the same time, one on each processor.</summary>
 /// <param name="seeds">The seeds.</param>
+/// <param name="create">Creates the scenario of a seed.</param>
 /// <param name="report">Receives the progress and each failure, one call at a time.</param>
-internal sealed class SimulatedScenarios(ulong[] seeds, Action<string> report)
+internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> create, Action<string> report)
 {
     // To find the shortest scenario, a failed scenario runs about 20 times. If many scenarios fail, they usually fail for the same reason.
     private const int MaxShrunk = 5;
+    private const int MaxLines = 300;
     private const int Reports = 50;
     private readonly ConcurrentQueue<ulong> _failed = new();
     private readonly Stopwatch _time = new();
     private readonly Lock _gate = new();
-    private readonly SortedDictionary<SimulatedActionKind, int> _effects = [];
+    private readonly SortedDictionary<string, int> _effects = new(StringComparer.Ordinal);
     private int _started;
     private int _ended;
 
     /// <summary>Gets how often each kind of action had an effect. Read it after <see cref="Run"/>.</summary>
-    public IReadOnlyDictionary<SimulatedActionKind, int> Effects => _effects;
+    public IReadOnlyDictionary<string, int> Effects => _effects;
 
     /// <summary>Runs all seeds.</summary>
     /// <returns>The seeds that failed.</returns>
@@ -41,7 +43,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Action<string> report)
         int count = seeds.Length;
         for (int next = Interlocked.Increment(ref _started); next <= count; next = Interlocked.Increment(ref _started))
         {
-            var scenario = new SimulatedScenario(seeds[next - 1]);
+            Scenario scenario = create(seeds[next - 1]);
             SimulatedResult result = scenario.Run();
             AddEffects(result.Effects);
             if (result.Error is { } error)
@@ -58,18 +60,18 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Action<string> report)
         }
     }
 
-    private static string Describe(SimulatedScenario scenario)
+    private static string Describe(Scenario scenario)
     {
         SimulatedResult result = scenario.Run(keepsLogs: true);
-        return $"seed {scenario.Seed}: {result.Error}\n{result.History}\n"
-            + $"repeat: eng/simulate.sh managers {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
+        return $"seed {scenario.Seed}: {result.Error}\n{string.Join('\n', result.History.Split('\n').TakeLast(MaxLines))}\n"
+            + $"repeat: eng/simulate.sh {scenario.Name} {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
     }
 
-    private void AddEffects(IReadOnlyDictionary<SimulatedActionKind, int> effects)
+    private void AddEffects(IReadOnlyDictionary<string, int> effects)
     {
         lock (_gate)
         {
-            foreach ((SimulatedActionKind kind, int count) in effects)
+            foreach ((string kind, int count) in effects)
             {
                 _effects[kind] = _effects.GetValueOrDefault(kind) + count;
             }

@@ -490,6 +490,24 @@ public sealed class ManagerLifeTests : IAsyncDisposable
             Assert.Null(placeA.Identity.Load(null));
         });
 
+    [Fact]
+    public Task Worker_StartsLongBeforeItsManager_WaitsAndJoins() =>
+        _kit.RunAsync(async () =>
+        {
+            ManagerPlace first = _kit.Place("a");
+            SwarmNode manager = await _kit.StartAsync(first);
+            string token = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
+            await manager.StopAsync();
+            SwarmNode worker = _kit.Node(_kit.Place("b"), options => (options.JoinAddress, options.JoinToken) = (first.Address, token));
+
+            Task started = worker.StartAsync(TestContext.Current.CancellationToken);
+            await Task.Delay(TimeSpan.FromMinutes(1), _kit.Time);
+
+            Assert.StartsWith("the node cannot join yet: cannot connect to", worker.Status.StateReason, StringComparison.Ordinal);
+            await _kit.StartAsync(first);
+            await started;
+        });
+
     // Removes the second manager from the cluster while it is stopped.
     private async Task<string> RemoveWhileOffAsync(SwarmNode[] nodes)
     {

@@ -4,6 +4,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Networking.Agent.Containers;
 using Swarm.Rpc;
 using Swarm.Runtime;
@@ -148,6 +149,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     private async Task ReturnAsync(CancellationToken stop)
     {
         await Task.Yield();
+        var clock = new MonotonicClock(_time);
         while (!stop.IsCancellationRequested)
         {
             Task changed = GetSignal();
@@ -156,7 +158,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
             IReadOnlyList<string> due;
             lock (_lock)
             {
-                due = _unused.GetDue(tasks, used, _time.GetUtcNow());
+                due = _unused.GetDue(tasks, used, clock.Now);
             }
 
             try

@@ -16,6 +16,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     private List<TaskStateWrite> _pending = [];
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
     private TaskCompletionSource<bool> _done = NewDone();
+    private readonly MonotonicClock _clock = new(mailbox.Time);
     private bool _isRunning;
     private DateTimeOffset _logged;
     private CancellationToken _stopping;
@@ -75,7 +76,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
             catch (SwarmException e)
             {
                 // The next attempt follows after a second, usually with the same error.
-                DateTimeOffset now = mailbox.Time.GetUtcNow();
+                DateTimeOffset now = _clock.Now;
                 if (e.Message != Problem || now - _logged >= LogInterval)
                 {
                     _logged = now;

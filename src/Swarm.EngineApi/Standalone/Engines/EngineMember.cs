@@ -2,6 +2,7 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Containers;
@@ -22,6 +23,7 @@ internal sealed class EngineMember : IAsyncDisposable
     private readonly StandaloneSwarmOptions _options;
     private readonly StandaloneCluster _cluster;
     private readonly TimeProvider _time;
+    private readonly MonotonicClock _clock;
     private readonly ILogger _logger;
     private readonly EngineMachine _machine;
     private readonly EngineLink _link;
@@ -41,6 +43,7 @@ internal sealed class EngineMember : IAsyncDisposable
     )
     {
         (_endpoint, _options, _cluster, _time, _logger) = (endpoint, options, cluster, time, logger);
+        _clock = new MonotonicClock(time);
         var connector = new DockerEngineConnector(
             new DockerExecutorOptions { Endpoint = endpoint, CertificateDirectory = options.CertificateDirectory }
         );
@@ -101,7 +104,7 @@ internal sealed class EngineMember : IAsyncDisposable
     }
 
     /// <summary>Checks the engine soon, because a request could not reach it.</summary>
-    public void Suspect() => Change(machine => machine.Suspect(_time.GetUtcNow()));
+    public void Suspect() => Change(machine => machine.Suspect(_clock.Now));
 
     /// <summary>Forwards the request of a client to the engine.</summary>
     /// <param name="request">The request.</param>
@@ -202,7 +205,7 @@ internal sealed class EngineMember : IAsyncDisposable
             catch (Exception e)
             {
                 // Also an unexpected response must not end this loop. Otherwise, the engine would never return.
-                Fail(machine => machine.Failed(_time.GetUtcNow(), e.Message));
+                Fail(machine => machine.Failed(_clock.Now, e.Message));
             }
         }
     }
@@ -215,7 +218,7 @@ internal sealed class EngineMember : IAsyncDisposable
             Task changed;
             lock (_lock)
             {
-                if (_machine.GetNext(_time.GetUtcNow(), out delay) != EngineAction.Wait)
+                if (_machine.GetNext(_clock.Now, out delay) != EngineAction.Wait)
                 {
                     return;
                 }
@@ -256,7 +259,7 @@ internal sealed class EngineMember : IAsyncDisposable
         {
             await WaitForActionAsync(connection);
             await Client.SendAsync(EngineCall.Get("/_ping"), _options.ResponseTimeout, connection);
-            Change(machine => machine.Responded(_time.GetUtcNow()));
+            Change(machine => machine.Responded(_clock.Now));
         }
     }
 
@@ -274,7 +277,7 @@ internal sealed class EngineMember : IAsyncDisposable
             if (_cluster.Use(state => state.Connect(Address, details, containers, _time.GetUtcNow())) is { } problem)
             {
                 await events.DisposeAsync();
-                Fail(machine => machine.Rejected(_time.GetUtcNow(), problem));
+                Fail(machine => machine.Rejected(_clock.Now, problem));
                 return null;
             }
         }
@@ -286,7 +289,7 @@ internal sealed class EngineMember : IAsyncDisposable
 
         bool isNew = Status.State != EngineState.Ready;
         Details = details;
-        Change(machine => machine.Connected(_time.GetUtcNow()));
+        Change(machine => machine.Connected(_clock.Now));
         if (isNew)
         {
             EngineApiLog.EngineReady(_logger, details.Name, Address, details.Version);

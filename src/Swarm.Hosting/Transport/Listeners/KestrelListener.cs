@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -175,7 +176,14 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => inner.Log(Lowered(logLevel), eventId, state, exception, formatter);
+        ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : Lowered(logLevel), eventId, state, exception, formatter);
+
+        // The caller has ended its call or its connection. It receives the error itself.
+        private static bool IsCancellation(Exception? error) =>
+            error
+                is OperationCanceledException
+                    or ConnectionResetException
+                    or IOException { InnerException: null or OperationCanceledException };
 
         private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
     }

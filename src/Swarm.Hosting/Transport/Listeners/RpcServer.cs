@@ -268,6 +268,7 @@ public sealed class RpcServer : IAsyncDisposable
         if (problem is not null)
         {
             RpcServerMeter.CertificateRejected();
+            _options.CertificateRejected(CertificateSubject.Read((X509Certificate2)certificate));
             RpcLog.CertificateRejected(_logger, certificate.Subject, problem);
         }
 

@@ -45,7 +45,7 @@ internal static class ClientRecords
     public static IEnumerable<ClientInfo> GetAll(IStoreReader state) =>
         state.ResourcesByKind(Kind).Select(Read).OrderBy(static c => c.Name, StringComparer.Ordinal);
 
-    /// <summary>Stores a client. Removes all expired clients, so that their names can be used again.</summary>
+    /// <summary>Stores a client. It replaces an expired client with the same name.</summary>
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.AlreadyExists"/>: another client has this name, or the client has other permissions.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: a client with the same key was revoked.
@@ -61,7 +61,12 @@ internal static class ClientRecords
             );
         }
 
-        foreach (Resource expired in tx.ResourcesByKind(Kind).Where(r => Read(r).ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset()).ToList())
+        // The clock can be ahead. So an expired client stays until its name or its place is needed.
+        IEnumerable<Resource> obstacles =
+            tx.ResourcesByKind(Kind).Count() >= maxClients ? tx.ResourcesByKind(Kind)
+            : Find(tx, client.Name) is { } named ? [named]
+            : [];
+        foreach (Resource expired in obstacles.Where(r => Read(r).ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset()).ToList())
         {
             tx.Remove<Resource>(expired.Id);
         }

@@ -68,7 +68,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     private readonly List<TaskCompletionSource> _waiting = [];
     private readonly Dictionary<LeaderRoute, ITimer> _formerRoutes = [];
     private LeaderRoute? _route;
-    private DateTimeOffset? _noLeaderSince;
+    private long? _leaderLost;
     private bool _disposed;
 
     /// <summary>Creates the forwarding. It starts to follow leadership changes immediately.</summary>
@@ -114,7 +114,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
             GetRoute(out _, null);
             lock (_gate)
             {
-                return _noLeaderSince;
+                return _leaderLost is { } lost ? Time.GetUtcNow() - Time.GetElapsedTime(lost) : null;
             }
         }
     }
@@ -122,7 +122,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     internal LeaderForwardingOptions Options { get; }
 
     /// <summary>Gets the managers that must be started so that there is a leader. Empty if they are not known. Any thread can call it.</summary>
-    internal Func<string> GetMissingManagers { get; set; } = static () => "";
+    internal Func<string> GetQuorumAdvice { get; set; } = static () => "";
 
     internal TimeProvider Time => _mailbox.Time;
 
@@ -223,10 +223,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
-    internal string DescribeNoLeader() =>
-        GetMissingManagers() is { Length: > 0 } missing
-            ? $"{NoLeader} Start these managers, or restore their network: {missing}. {HowToRecover}"
-            : NoLeader;
+    internal string DescribeNoLeader() => GetQuorumAdvice() is { Length: > 0 } advice ? $"{NoLeader} {advice}" : NoLeader;
 
     /// <summary>Adds a task that completes at the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)
@@ -290,7 +287,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     private LeaderRoute? UpdateRoute(LeaderState state)
     {
         bool hasLeader = state is { IsLeading: true } or { Leader: not null };
-        _noLeaderSince = hasLeader ? null : _noLeaderSince ?? Time.GetUtcNow();
+        _leaderLost = hasLeader ? null : _leaderLost ?? Time.GetTimestamp();
         if (_disposed || (_route is not null && hasLeader && _route.State == state))
         {
             return _route;

@@ -17,6 +17,8 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
     /// <summary>The maximum time to reach a manager at an address, as in SwarmKit.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(2);
+
     private DateTime Deadline => time.GetUtcNow().UtcDateTime + Timeout;
 
     /// <summary>Checks that the manager is reachable and ready. Returns false for a SwarmKit manager.</summary>
@@ -68,6 +70,26 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
                     + "Set an address that the other managers can reach",
                 e
             );
+        }
+    }
+
+    /// <summary>Returns whether a node responds at an address within a short time. A machine that is off must not delay the caller for long.</summary>
+    public async Task<bool> RespondsAsync(string nodeId, string address, CancellationToken cancellationToken)
+    {
+        await using IRpcConnection connection = connector.Connect(address, nodeId);
+        try
+        {
+            await new Health.HealthClient(connection.Invoker).CheckAsync(
+                new HealthCheckRequest(),
+                deadline: time.GetUtcNow().UtcDateTime + ShortTimeout,
+                cancellationToken: cancellationToken
+            );
+            return true;
+        }
+        catch (RpcException)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            return false;
         }
     }
 

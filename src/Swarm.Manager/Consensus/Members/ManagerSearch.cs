@@ -34,6 +34,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private static readonly TimeSpan MinLeaderSearchInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxLeaderSearchInterval = TimeSpan.FromSeconds(5);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly MonotonicClock _clock = new(mailbox.Time);
     private string[] _received = [];
     private ITimer? _timer;
     private DateTimeOffset? _missingSince;
@@ -72,7 +73,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
             return;
         }
 
-        DateTimeOffset now = mailbox.Time.GetUtcNow();
+        DateTimeOffset now = _clock.Now;
         DateTimeOffset since = _missingSince ??= now;
         if (
             now - since >= ElectionTimeouts * consensus.Node.ElectionTimeout

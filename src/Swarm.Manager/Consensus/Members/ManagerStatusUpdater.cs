@@ -38,8 +38,8 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         (_statuses, _consensus, _writer, _leaders, _mailbox) = (statuses, consensus, writer, leaders, mailbox);
     }
 
-    /// <inheritdoc cref="QuorumMonitor.Missing"/>
-    public string MissingManagers => _quorum.Missing;
+    /// <inheritdoc cref="QuorumMonitor.Advice"/>
+    public string QuorumAdvice => _quorum.Advice;
 
     public void Start()
     {

@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Specs;
 using Swarm.Store;
 
@@ -12,14 +13,15 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
 {
     // A normal election takes less time than this. It needs no warning.
     private const int ElectionTimeouts = 3;
+    private readonly MonotonicClock _clock = new(time);
     private DateTimeOffset? _since;
-    private volatile string _reportedMissing = "";
+    private volatile string _advice = "";
     private IReadOnlyList<ulong> _unreachable = [];
     private bool _isChecking;
     private bool _isStopped;
 
-    /// <summary>The managers whose absence prevents that there is a leader. Empty if there is a leader, or until a check has found them.</summary>
-    public string Missing => _reportedMissing;
+    /// <summary>Names the managers that are missing for a leader, and says what to do. Empty if there is a leader, or until a check has found them.</summary>
+    public string Advice => _advice;
 
     /// <summary>Checks whether the last check did not reach a member. False if there is a leader.</summary>
     public bool IsUnreachable(ulong raftId) => _unreachable.Contains(raftId);
@@ -31,16 +33,16 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
     /// <param name="hasLeader">True if this manager is the leader, or knows the leader.</param>
     public async void Check(bool hasLeader)
     {
-        DateTimeOffset now = time.GetUtcNow();
+        DateTimeOffset now = _clock.Now;
         if (hasLeader)
         {
-            if (_reportedMissing.Length > 0)
+            if (_advice.Length > 0)
             {
                 TimeSpan withoutLeader = TimeSpan.FromSeconds(Math.Ceiling((now - _since!.Value).TotalSeconds));
                 ConsensusLog.QuorumBack(logger, GoDuration.Format(withoutLeader));
             }
 
-            (_since, _reportedMissing, _unreachable) = (null, "", []);
+            (_since, _advice, _unreachable) = (null, "", []);
             return;
         }
 
@@ -71,11 +73,18 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         int reachable = members.Length - unreachable.Count;
         int needed = (members.Length / 2) + 1;
         string missing = string.Join(", ", unreachable.Select(GetName));
+
+        // A manager that reaches nobody cannot know on which side the fault is.
+        string advice =
+            reachable == 1 && members.Length > 2
+                ? $"This manager reaches no other manager: {missing}. If they are running, they may have a leader: restore the network of this machine. "
+                    + $"Otherwise, start them. {LeaderForwarding.HowToRecover}"
+                : $"Start these managers, or restore their network: {missing}. {LeaderForwarding.HowToRecover}";
         _unreachable = _since == since ? [.. unreachable.Select(static m => m.RaftId)] : _unreachable;
-        if (!_isStopped && _since == since && reachable < needed && _reportedMissing != missing)
+        if (!_isStopped && _since == since && reachable < needed && _advice != advice)
         {
-            _reportedMissing = missing;
-            ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, since, missing);
+            _advice = advice;
+            ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, time.GetUtcNow() - (_clock.Now - since), advice);
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
     /// <param name="isNative">Gets whether the member uses this software.</param>
     public async void Check(Func<bool> isNative)
     {
-        DateTimeOffset now = peer.Transport.Mailbox.Time.GetUtcNow();
+        DateTimeOffset now = peer.Transport.Clock.Now;
         if (_isChecking || now - _checked < RaftTransportLimits.RetryDelay)
         {
             return;

@@ -52,7 +52,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// </summary>
     internal void OnSignOfLife()
     {
-        DateTimeOffset now = _owner.Mailbox.Time.GetUtcNow();
+        DateTimeOffset now = _owner.Clock.Now;
         if (!_stop.IsCancellationRequested && now - _lastSign >= RaftTransportLimits.MaxRetryDelay)
         {
             _lastSign = now;

@@ -45,6 +45,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(disk);
         Peers = peers;
         Mailbox = mailbox;
+        Clock = new MonotonicClock(mailbox.Time);
         Disk = disk;
         _connector = connector;
         Logger = logger ?? NullLogger.Instance;
@@ -53,6 +54,8 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     internal IRaftPeerResolver Peers { get; }
 
     internal Mailbox Mailbox { get; }
+
+    internal MonotonicClock Clock { get; }
 
     internal Mailbox Disk { get; }
 
@@ -146,7 +149,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// </summary>
     internal void OnRemovedMember(ulong id, string nodeId)
     {
-        DateTimeOffset now = Mailbox.Time.GetUtcNow();
+        DateTimeOffset now = Clock.Now;
         lock (_gate)
         {
             (DateTimeOffset first, DateTimeOffset last) = _removed.GetValueOrDefault(id, (now, now));

@@ -93,7 +93,8 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
         }
         else if (!_orphans.IsSet(node.Id))
         {
-            StartOrphanTimer(node, now);
+            // The stored time comes from the system clock, which can have jumped since the start of this manager.
+            _orphans.Set(node.Id, now + DispatcherOptions.OrphanDelay);
         }
     }
 

@@ -179,6 +179,7 @@ internal sealed class JoinMachine
             return ++_polls >= _options.MaxPolls ? new JoinStep.Failed(error) : again;
         }
 
+        _options.CallFailed?.Invoke(error);
         return ++_failures >= _options.MaxTries ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, again);
     }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
 
 namespace Swarm.Security;
 
@@ -29,6 +30,9 @@ public sealed class JoinOptions
     /// Minimum: 1.
     /// </summary>
     public int MaxPolls { get; set; } = 60;
+
+    /// <summary>Gets or sets the action that receives the error of a call before the next try.</summary>
+    internal Action<SwarmException>? CallFailed { get; set; }
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

@@ -19,6 +19,8 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
     private SortedDictionary<string, NetworkTaskState> _tasks = new(StringComparer.Ordinal);
     private SortedDictionary<string, NetworkTaskState>? _newState;
 
+    public NodeDescription Description { get; init; } = new();
+
     /// <summary>Checks whether the balancer of this node sends new connections to a task.</summary>
     public bool SendsConnectionsTo(string taskId) => _tasks.GetValueOrDefault(taskId) == NetworkTaskState.Ready;
 
@@ -32,7 +34,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
     public async Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
-        if (_tasks.GetValueOrDefault(task.Id) != NetworkTaskState.Drained)
+        if (!IsDrained(task.Id))
         {
             var drained = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _drains[task.Id] = drained;
@@ -43,7 +45,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
-    public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription());
+    public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(Description);
 
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
@@ -54,6 +56,8 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
     public Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed) =>
         _follower.RunAsync(manager, sessionId, ApplyAsync, closed);
+
+    private bool IsDrained(string taskId) => _tasks.GetValueOrDefault(taskId, NetworkTaskState.Drained) == NetworkTaskState.Drained;
 
     private async Task ApplyAsync(NetworkChanges message, CancellationToken cancellationToken)
     {
@@ -81,7 +85,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
             (_tasks, _newState) = (_newState, null);
         }
 
-        foreach ((string id, _) in _tasks.Where(static t => t.Value == NetworkTaskState.Drained))
+        foreach (string id in _drains.Keys.Where(IsDrained).ToArray())
         {
             if (_drains.Remove(id, out TaskCompletionSource? drained))
             {

@@ -136,10 +136,10 @@ public sealed class ForwardedUnaryTests
     public void NoLeader_MissingManagersAreKnown_NamesThem()
     {
         var world = new ForwardingWorld();
-        world.Managers[0].Forwarding.GetMissingManagers = static () => "m3 (10.0.0.3:4242)";
+        world.Managers[0].Forwarding.GetQuorumAdvice = static () => "Start m3";
 
         Assert.EndsWith(
-            " Start these managers, or restore their network: m3 (10.0.0.3:4242). " + LeaderForwarding.HowToRecover,
+            LeaderForwarding.NoLeader + " Start m3",
             world.Rejected(world.Client(0), "x").Status.Detail,
             StringComparison.Ordinal
         );

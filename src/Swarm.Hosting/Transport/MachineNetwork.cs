@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+
+namespace Swarm.Hosting;
+
+/// <summary>What the operating system knows about names and addresses. A simulation replaces it.</summary>
+internal sealed class MachineNetwork
+{
+    public Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+
+    /// <summary>Gets the function that lists the addresses of this machine. It is slow on a machine with many containers.</summary>
+    public Func<IPAddress[]> GetAddresses { get; init; } =
+        static () =>
+            [
+                .. NetworkInterface
+                    .GetAllNetworkInterfaces()
+                    .SelectMany(static i => i.GetIPProperties().UnicastAddresses)
+                    .Select(static a => a.Address),
+            ];
+
+    /// <summary>Gets the function that checks quickly whether this machine has an address.</summary>
+    public Func<IPAddress, bool> HasAddress { get; init; } = CanBind;
+
+    private static bool CanBind(IPAddress address)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Bind(new IPEndPoint(address, 0));
+            return true;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode != SocketError.AddressNotAvailable;
+        }
+    }
+}

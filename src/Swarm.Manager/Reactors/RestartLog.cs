@@ -1,0 +1,117 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>Writes to the log of the leader why each task ended or was replaced, and when nodes were lost and returned.</summary>
+internal sealed partial class RestartLog(ILogger logger) : IReactor
+{
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
+
+    public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+    {
+        foreach (StoreChange change in changes)
+        {
+            switch (change.Old, change.New)
+            {
+                case (Node old, Node node):
+                    OnNode(old, node);
+                    break;
+                case (Service old, Service service) when old.UpdateStatus?.State != service.UpdateStatus?.State && IsReplacing(service):
+                    UpdateStarted(logger, service.Spec.Annotations.Name, service.UpdateStatus!.Message);
+                    break;
+                case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
+                    OnTask(task, context.State);
+                    break;
+            }
+        }
+
+        return Task.CompletedTask;
+    }
+
+    private static bool IsReplacing(Service? service) =>
+        service?.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted;
+
+    private static string NameOf(Node? node) =>
+        ForeignText.Clean(node?.Description?.Hostname is { Length: > 0 } name ? name : node?.Id ?? "no node");
+
+    // Null for an update. It has one line for all tasks of the service.
+    private static string? ExplainStop(ClusterTask task, Node? node, Service? service) =>
+        node is null ? "its node was removed"
+        : node.Status?.State == NodeState.Down ? "its node is DOWN"
+        : node.HasEndedWith(task) ? "the program of its node has ended, or has lost its connection"
+        : node.IsLeaving() ? "its node shuts down"
+        : node.IsDrainedOrLeaving() ? "its node is drained"
+        : IsReplacing(service) ? null
+        : "it moves to another node, or it is no longer needed there";
+
+    private void OnNode(Node old, Node node)
+    {
+        if (NodeInstances.HasFoundCopy(old, node))
+        {
+            NodeCopied(logger, NameOf(node), old.Status?.Addr ?? "");
+        }
+        else if (node.Status?.State == NodeState.Down && old.Status?.State != NodeState.Down)
+        {
+            LogLevel level = node.Status.Message == NodeShutdown.Message ? LogLevel.Information : LogLevel.Warning;
+            string name = NameOf(node);
+            NodeDown(logger, level, name, node.Status.Message);
+        }
+        else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
+        {
+            string name = NameOf(node);
+            NodeReturned(logger, name);
+        }
+    }
+
+    private void OnTask(ClusterTask task, StoreView state)
+    {
+        TaskState observed = task.ObservedState();
+        bool hasEnded = observed.IsTerminal() && (observed != TaskState.Complete || task.JobIteration is null);
+        if (!hasEnded && (task.DesiredState != TaskState.Shutdown || task.NodeId.Length == 0))
+        {
+            return;
+        }
+
+        Node? node = state.Get<Node>(task.NodeId);
+        (string taskName, string nodeName) = (TaskNaming.Name(task), NameOf(node));
+        if (hasEnded)
+        {
+            string reason = ForeignText.Clean(task.Status.Err.Length > 0 ? task.Status.Err : task.Status.Message);
+            TaskEnded(logger, taskName, nodeName, observed, reason);
+        }
+        else if (ExplainStop(task, node, state.Get<Service>(task.ServiceId)) is { } reason)
+        {
+            TaskStopped(logger, taskName, nodeName, reason);
+        }
+    }
+
+    [LoggerMessage(EventId = 230, Message = "Node {Node} is DOWN: {Reason}")]
+    private static partial void NodeDown(ILogger logger, LogLevel level, string node, string reason);
+
+    [LoggerMessage(EventId = 231, Level = LogLevel.Information, Message = "Node {Node} has returned")]
+    private static partial void NodeReturned(ILogger logger, string node);
+
+    [LoggerMessage(EventId = 232, Level = LogLevel.Information, Message = "Task {Task} on {Node} has ended as {State}: {Reason}")]
+    private static partial void TaskEnded(ILogger logger, string task, string node, TaskState state, string reason);
+
+    [LoggerMessage(EventId = 233, Level = LogLevel.Information, Message = "Task {Task} on {Node} must stop, because {Reason}")]
+    private static partial void TaskStopped(ILogger logger, string task, string node, string reason);
+
+    [LoggerMessage(EventId = 234, Level = LogLevel.Information, Message = "Service {Service} replaces its tasks: {Reason}")]
+    private static partial void UpdateStarted(ILogger logger, string service, string reason);
+
+    [LoggerMessage(
+        EventId = 235,
+        Level = LogLevel.Warning,
+        Message = "Two machines run as node {Node}. The one at {Address} has a copy of its state directory, and is rejected"
+    )]
+    private static partial void NodeCopied(ILogger logger, string node, string address);
+}

@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using State = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Core.Tests;
+
+public sealed class NodeInstancesTests
+{
+    // A letter opens a session, "-" is a closed connection, and "!" means DOWN.
+    [Theory]
+    [InlineData("a b", "")]
+    [InlineData("a b c", "")]
+    [InlineData("a - b - a", "")]
+    [InlineData("a b a", "b")]
+    [InlineData("a b a -", "b")]
+    [InlineData("a b a !", "")]
+    [InlineData("a b c a", "bc")]
+    [InlineData("a b a - c", "b")]
+    public void Sessions_OnlyAnOlderProgramThatReturnsProvesACopy(string events, string copies)
+    {
+        var node = new Node { Status = new NodeStatus() };
+        foreach (string next in events.Split(' '))
+        {
+            node.Description = next is "-" or "!" ? node.Description : NodeInstances.Complete(node, Describe(next));
+            node.Status.State =
+                next == "-" ? State.Disconnected
+                : next == "!" ? State.Down
+                : State.Ready;
+        }
+
+        Assert.Equal(copies, string.Concat("abcd".Where(id => NodeInstances.IsCopy(node, Describe($"{id}")))));
+    }
+
+    private static NodeDescription Describe(string instance) =>
+        new() { Engine = new EngineDescription { Labels = { [NodeInstances.Label] = instance } } };
+}

@@ -1,0 +1,272 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Store;
+using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+/// <summary>What <see cref="SimulatedHosts"/> promise: at all times, and after the faults have ended.</summary>
+/// <param name="hosts">The hosts.</param>
+/// <param name="managers">The number of managers that the cluster must have.</param>
+internal sealed class HostRules(SimulatedHosts hosts, int managers)
+{
+    // An election, the check of the new leader, and a heartbeat of a worker with its time limit.
+    private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(40);
+
+    // Let's Encrypt issues five certificates for the same name in a week.
+    private const int MaxCertificates = 5;
+
+    // The planned times that have started a run, and all reports about planned times.
+    private readonly Dictionary<DateTimeOffset, PlannedRun> _runs = [];
+    private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
+    private IReadOnlyList<ulong> _voters = [];
+    private DateTimeOffset? _withoutSpareSince;
+    private DateTimeOffset? _firstPlanned;
+    private Resource? _schedule;
+
+    private DateTimeOffset Now => hosts.Loop.Now;
+
+    /// <summary>Checks the rules that hold at all times.</summary>
+    /// <exception cref="BrokenRuleException">A rule does not hold.</exception>
+    public void Observe()
+    {
+        if (hosts.Leader is { } leader)
+        {
+            _voters = leader.Node.Consensus!.Node.Members.Voters;
+        }
+
+        if (
+            (
+                FindFailedStart()
+                ?? FindFalseHealth()
+                ?? FindRepeatedToken()
+                ?? ObserveSchedule()
+                ?? (hosts.Storage.Violations is [var violation, ..] ? violation : null)
+            ) is
+            { } problem
+        )
+        {
+            throw new BrokenRuleException(problem);
+        }
+    }
+
+    /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
+    /// <param name="faultsEnded">If set, a planned time after it must have run.</param>
+    public string? FindProblem(DateTimeOffset? faultsEnded)
+    {
+        if (
+            hosts.Machines.FirstOrDefault(static m => !m.Responds || !m.Started.IsCompleted || m.Health.Status != HealthStatus.Healthy) is
+            { } sick
+        )
+        {
+            return $"{sick.Name} is not healthy: {sick.Health.Description}";
+        }
+
+        if (hosts.Leader?.Node.Manager is not { } leader)
+        {
+            return "there is no leader";
+        }
+
+        StoreView state = leader.Writer.Committed;
+        return FindWrongNodes(leader)
+            ?? FindWrongTasks(state)
+            ?? FindWrongCertificate(state)
+            ?? (faultsEnded is { } end ? FindLostRun(end) : null)
+            ?? FindOtherState(state);
+    }
+
+    private static bool AreEqual<T>(StoreView a, StoreView b)
+        where T : class, IStoreObject => a.All<T>().SequenceEqual(b.All<T>());
+
+    private string? FindFailedStart() =>
+        hosts.Machines.FirstOrDefault(static m => m.Started.IsFaulted || m.Started.IsCanceled) is { } failed
+            ? $"the start of {failed.Name} has thrown: {failed.Started.Exception}"
+            : null;
+
+    private string? FindRepeatedToken() =>
+        hosts.Application.Terms.Distinct().Count() < hosts.Application.Terms.Count
+            ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
+            : null;
+
+    private string? FindFalseHealth()
+    {
+        int working = hosts.Machines.Count(m =>
+            m.Responds && !m.IsIsolated && m.Node.Consensus is { } member && _voters.Contains(member.RaftId)
+        );
+        _withoutSpareSince = working - 1 > _voters.Count / 2 ? null : _withoutSpareSince ?? Now;
+        return
+            Now - _withoutSpareSince > DetectionTime
+            && hosts.Machines.FirstOrDefault(m =>
+                !m.IsOff && Now - m.Host.PausedUntil > DetectionTime && m.Health.Status == HealthStatus.Healthy
+            )
+                is { } wrong
+            ? $"{wrong.Name} says Healthy, but only {working} of {_voters.Count} managers work since {_withoutSpareSince:HH:mm:ss}"
+            : null;
+    }
+
+    private string? ObserveSchedule()
+    {
+        StoreView? state = hosts.Leader?.Node.Manager!.Writer.Committed;
+        if (
+            state?.GetByName<Service>(SimulatedApplication.Job) is not { } job
+            || state.GetByName<Resource>(ScheduleRecords.GetName(job.Id)) is not { } stored
+            || ReferenceEquals(stored, _schedule)
+        )
+        {
+            return null;
+        }
+
+        _schedule = stored;
+        foreach (PlannedRun entry in ScheduleRecords.Read(stored).History)
+        {
+            (DateTimeOffset first, DateTimeOffset last) = (entry.Times.First.ToDateTimeOffset(), entry.Times.Last.ToDateTimeOffset());
+            _reported.Add((first, last));
+            _firstPlanned ??= first;
+            if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
+            {
+                if (_runs.TryGetValue(first, out PlannedRun? known) && known.Run != entry.Run)
+                {
+                    return $"the planned time {first:u} has started the runs {known.Run} and {entry.Run}";
+                }
+
+                _runs[first] = entry;
+            }
+
+            if (entry.Outcome == Outcome.Ran && !hosts.Application.CompletedRuns.Contains(entry.Run))
+            {
+                return $"the history says that {first:u} ran, but run {entry.Run} has never completed";
+            }
+        }
+
+        return null;
+    }
+
+    private string? FindLostRun(DateTimeOffset faultsEnded)
+    {
+        DateTimeOffset last = Now.AddTicks(-(Now.Ticks % TimeSpan.TicksPerMinute));
+        if (last <= faultsEnded || _runs.GetValueOrDefault(last)?.Outcome != Outcome.Ran)
+        {
+            return $"the planned time {last:u} has not run: {ScheduleRecords.Read(_schedule)}";
+        }
+
+        for (DateTimeOffset planned = last; planned >= _firstPlanned && planned >= last.Date; planned = planned.AddMinutes(-1))
+        {
+            if (!_reported.Any(range => range.First <= planned && planned <= range.Last))
+            {
+                return $"the planned time {planned:u} has neither run, nor was it reported: {ScheduleRecords.Read(_schedule)}";
+            }
+        }
+
+        return null;
+    }
+
+    private string? FindWrongNodes(SwarmManager leader)
+    {
+        if (hosts.Machines.DistinctBy(static m => m.Node.NodeId).Count() < hosts.Machines.Count)
+        {
+            return "two machines are the same node";
+        }
+
+        foreach (SimulatedMachine machine in hosts.Machines)
+        {
+            Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
+            if (
+                stored?.Status?.State != NodeStatus.Types.State.Ready
+                || stored.Description?.Engine.Labels.GetValueOrDefault(AdvertisedAddress.Label) != machine.Address.ToString()
+            )
+            {
+                return $"{machine.Name} is not a ready node with the address {machine.Address}: {stored}";
+            }
+        }
+
+        int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Consensus!.RaftId));
+        return running == managers && leader.ManagerStatuses.Members.Count == managers
+            ? null
+            : $"{running} of {managers} managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";
+    }
+
+    private string? FindWrongTasks(StoreView state)
+    {
+        SimulatedApplication application = hosts.Application;
+        Service[] services = [.. state.All<Service>().Where(static s => !s.IsJob())];
+        ClusterTask[] tasks =
+        [
+            .. state
+                .All<ClusterTask>()
+                .Where(static t => t.JobIteration is null && t.DesiredState == TaskState.Running && t.ObservedState() == TaskState.Running),
+        ];
+        if (services.Length < 3 || services.Any(s => tasks.Count(t => t.ServiceId == s.Id) != (int)s.Spec.Replicated.Replicas))
+        {
+            return $"the services lack tasks: {string.Join("; ", state.All<ClusterTask>().Where(t => !t.ObservedState().IsTerminal() && !tasks.Contains(t)).Select(static t => $"{TaskNaming.Name(t)} must be {t.DesiredState}, is {t.Status}"))}";
+        }
+
+        if (
+            !tasks
+                .Select(static t => t.Id)
+                .Order(StringComparer.Ordinal)
+                .SequenceEqual(application.Tasks.Select(static t => t.TaskId).Order(StringComparer.Ordinal))
+        )
+        {
+            IEnumerable<string> extra = application
+                .Tasks.Where(r => tasks.All(t => t.Id != r.TaskId))
+                .Select(r => $"{r} {state.Get<ClusterTask>(r.TaskId)?.DesiredState} {state.Get<ClusterTask>(r.TaskId)?.Status}");
+            return $"{tasks.Length} tasks must run, but {application.Tasks.Count} do. These must not: {string.Join(", ", extra)}";
+        }
+
+        ClusterTask[] connected = Array.FindAll(tasks, static t => t.Networks.Count > 0);
+        return (int)state.GetByName<Service>(SimulatedApplication.Scaled)!.Spec.Replicated.Replicas
+                * SimulatedApplication.LoadPerReplica
+                * 1.1
+            < application.Load
+                ? $"the service has not grown for the load {application.Load}"
+            : application.Leaders is not [var only] || only.Term != application.Terms.Max()
+                ? $"the leader-only work runs as: {string.Join(", ", application.Leaders)}"
+            : connected.Length == 0 || connected.DistinctBy(static t => t.Networks[0].Addresses[0]).Count() < connected.Length
+                ? "the tasks in the network do not have their own addresses"
+            : hosts.Machines.FirstOrDefault(m =>
+                connected.Any(t => t.NodeId == m.Node.NodeId) && !connected.All(t => m.Networks.SendsConnectionsTo(t.Id))
+            )
+                is { } blind
+                ? $"{blind.Name} does not know all tasks of its network"
+            : hosts.Storage.NodesOf(SimulatedApplication.Volume).Count == 0 ? "no node has the volume"
+            : null;
+    }
+
+    private string? FindWrongCertificate(StoreView state) =>
+        hosts.Authority.Issued > MaxCertificates ? $"the cluster has requested {hosts.Authority.Issued} certificates"
+        : HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(SimulatedApplication.HostName))) is var host
+        && host?.ExpiresAt.ToTime() > Now
+        && host!.Problem.Length == 0
+            ? null
+        : $"the host name has no valid certificate: {host}";
+
+    private string? FindOtherState(StoreView state) =>
+        hosts.Machines.FirstOrDefault(m =>
+            m.Node.Manager?.Writer.Committed is { } other
+            && !(
+                other.Index == state.Index
+                && AreEqual<Cluster>(state, other)
+                && AreEqual<Node>(state, other)
+                && AreEqual<Service>(state, other)
+                && AreEqual<ClusterTask>(state, other)
+                && AreEqual<Network>(state, other)
+                && AreEqual<Volume>(state, other)
+                && AreEqual<Secret>(state, other)
+                && AreEqual<Config>(state, other)
+                && AreEqual<Resource>(state, other)
+                && AreEqual<Extension>(state, other)
+            )
+        )
+            is { } different
+            ? $"{different.Name} has another state than the leader"
+            : null;
+}
+
+/// <summary>A rule of <see cref="HostRules"/> does not hold.</summary>
+#pragma warning disable CA1032, CA1064 // Only the scenario catches it.
+internal sealed class BrokenRuleException(string message) : Exception(message);

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Hosting.Tests.Life;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+/// <summary>Runs faults in <see cref="SimulatedHosts"/>. When they have ended, all <see cref="HostRules"/> must hold without a command.</summary>
+internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
+{
+    private const int Faults = 8;
+    private const ulong FaultStream = 1;
+
+    public HostScenario(ulong seed)
+        : this(seed, [.. Enumerable.Range(0, Faults)]) { }
+
+    public override string Name => "hosts";
+
+    public override SimulatedResult Run(bool keepsLogs = false) => Run(Seed, keepsLogs, hosts =>
+        {
+            var random = new SeededRandom(Seed, FaultStream);
+            HostFault[] faults = [.. Enumerable.Range(0, Faults).Select(_ => HostFault.Create(random, hosts.Machines.Count))];
+            foreach (int index in Kept)
+            {
+                hosts.Execute(faults[index]);
+            }
+        });
+
+    /// <summary>Starts the hosts, runs faults, and waits until all rules hold.</summary>
+    public static SimulatedResult Run(ulong seed, bool keepsLogs, Action<SimulatedHosts> faults)
+    {
+        using var hosts = new SimulatedHosts(seed, keepsLogs);
+        string? error = null;
+        try
+        {
+            hosts.Start();
+            faults(hosts);
+            hosts.Settle(withSchedule: true);
+        }
+        catch (Exception e)
+        {
+            error = e is BrokenRuleException ? e.Message : e.ToString();
+        }
+
+        return new SimulatedResult(error, hosts.History, hosts.Effects);
+    }
+}

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Hosting.Tests.Life;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+/// <summary>Runs complete host programs through faults. <c>eng/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
+public sealed class SimulatedHostsTests
+{
+    private const int AllSeeds = 60;
+    private const ulong ThreeHosts = 5;
+
+    // The script sets this variable.
+    private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS");
+
+    [Fact]
+    public void RandomFaults_DoNoLastingHarm()
+    {
+        ulong[] seeds = TestSeeds.Of(fast: 2, all: AllSeeds);
+        if (seeds is [ulong seed])
+        {
+            HostScenario scenario = Actions is null
+                ? new(seed)
+                : new(
+                    seed,
+                    [
+                        .. Actions
+                            .Split(',', StringSplitOptions.RemoveEmptyEntries)
+                            .Select(static a => int.Parse(a, CultureInfo.InvariantCulture)),
+                    ]
+                );
+            SimulatedResult result = scenario.Run(keepsLogs: true);
+
+            // The test runner hides the output of successful tests.
+            Console.WriteLine(result.History);
+            Assert.True(result.Error is null, result.Error);
+            return;
+        }
+
+        var reports = new List<string>();
+        var scenarios = new SimulatedScenarios(
+            seeds,
+            static seed => new HostScenario(seed),
+            TestSeeds.AreChosen ? Console.WriteLine : reports.Add
+        );
+        IReadOnlyCollection<ulong> failed = scenarios.Run();
+
+        Assert.True(failed.Count == 0, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
+        if (seeds.Length >= AllSeeds)
+        {
+            Assert.All(Enum.GetNames<HostFaultKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
+        }
+    }
+
+    [Fact]
+    public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()
+    {
+        var scenario = new HostScenario(Seed: 2, Kept: [1, 5]);
+
+        string[] withLogs =
+        [
+            .. scenario.Run(keepsLogs: true).History.Split('\n').Where(static line => !line.Contains("    ", StringComparison.Ordinal)),
+        ];
+
+        Assert.Equal(scenario.Run().History.Split('\n'), withLogs);
+    }
+
+    [Fact]
+    public void Managers_GetOtherAddressesWhileTheyRun_FindEachOther() =>
+        Run(
+            ThreeHosts,
+            "this machine has another address",
+            new HostFault(HostFaultKind.ChangeAddress, 0),
+            new HostFault(HostFaultKind.ChangeAddress, 1)
+        );
+
+    [Fact]
+    public void Manager_StartsWithAnOlderDirectory_GetsANewLog() =>
+        Run(
+            ThreeHosts,
+            "The node requests its demotion",
+            new HostFault(HostFaultKind.RestoreOlderDirectory, 2, Length: TimeSpan.FromMinutes(1))
+        );
+
+    [Fact]
+    public void Manager_ReturnsAfterItWasReplaced_JoinsAgain() =>
+        Run(ThreeHosts, "was removed from the cluster while it was off", new HostFault(HostFaultKind.RestoreReplacedDirectory, 2));
+
+    [Fact]
+    public void CopyOfAManager_NeverVotes_AndJoinsAsANewNode()
+    {
+        string history = Run(ThreeHosts, "this state directory is a copy", new HostFault(HostFaultKind.CopyOtherDirectory, 2, Other: 1));
+
+        Assert.DoesNotContain("received the new address", history, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void HostIsLost_TheLogOfTheLeaderExplainsEachRestart()
+    {
+        string history = Run(
+            ThreeHosts,
+            "Node host-3 is DOWN: heartbeat failure",
+            new HostFault(HostFaultKind.Heal, 0, Wait: TimeSpan.FromSeconds(20)),
+            new HostFault(HostFaultKind.Isolate, 2, Wait: TimeSpan.FromSeconds(40))
+        );
+
+        Assert.Contains("on host-3 must stop, because its node is DOWN", history, StringComparison.Ordinal);
+        Assert.Contains("Node host-3 has returned", history, StringComparison.Ordinal);
+        Assert.Contains("This manager reaches no other manager", history, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void AllClocksAreAheadForSomeMinutes_TheJobRunsAgain() =>
+        Run(
+            ThreeHosts,
+            "",
+            [
+                .. Enumerable
+                    .Range(0, 3)
+                    .Select(static host => new HostFault(HostFaultKind.SetClock, host, ClockOffset: TimeSpan.FromDays(30))),
+                new HostFault(HostFaultKind.Pause, 0, Length: TimeSpan.FromMilliseconds(1), Wait: TimeSpan.FromMinutes(3)),
+            ]
+        );
+
+    private static string Run(ulong seed, string expected, params HostFault[] faults)
+    {
+        SimulatedResult result = HostScenario.Run(seed, keepsLogs: true, hosts =>
+        {
+            Assert.Equal(3, hosts.Machines.Count);
+            Array.ForEach(faults, hosts.Execute);
+        });
+        Assert.True(
+            result.Error is null && result.History.Contains(expected, StringComparison.Ordinal),
+            $"{result.Error ?? expected}\n{result.History}"
+        );
+        return result.History;
+    }
+}

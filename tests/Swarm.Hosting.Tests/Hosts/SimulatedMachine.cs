@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Agent;
+using Swarm.Hosting.Tests.Life;
+using Swarm.Networking.Agent.Tests.Following;
+using Swarm.Raft;
+using Swarm.Raft.Storage;
+using Swarm.Simulation;
+using Swarm.Testing;
+
+namespace Swarm.Hosting.Tests.Hosts;
+
+/// <summary>A machine of <see cref="SimulatedHosts"/>, with the program since its last start.</summary>
+internal sealed class SimulatedMachine(int number)
+{
+    public string Name { get; } = $"host-{number}";
+
+    public IPAddress Address { get; set; } = IPAddress.Parse($"10.0.0.{number}");
+
+    public TimeSpan ClockOffset { get; set; }
+
+    public bool IsIsolated { get; set; }
+
+    public MachineDirectory Directory { get; set; } = MachineDirectory.Create();
+
+    public SimulatedHost Host { get; set; } = null!;
+
+    public TestNodeProgram Program { get; set; } = null!;
+
+    public SimulatedNetworks Networks { get; set; } = null!;
+
+    public SimulatedMeters? Meters { get; set; }
+
+    public Task Started { get; set; } = Task.CompletedTask;
+
+    public SwarmNode Node => Program.Node;
+
+    public bool IsOff => Host.Crashed;
+
+    /// <summary>Gets whether the program can respond to a request.</summary>
+    public bool Responds => !IsOff && Host.PausedUntil <= Host.Loop.Now;
+
+    public HealthCheckResult Health => SwarmNodeHealthCheck.Check(Node.Status, HealthStatus.Unhealthy);
+}
+
+/// <summary>The state directory of a node.</summary>
+internal sealed record MachineDirectory(SimulatedDisk Disk, InMemoryNodeIdentityStore Identity, InMemoryTaskStateStore Tasks)
+{
+    public static MachineDirectory Create() => new(new SimulatedDisk(seed: 1), new(), new());
+
+    public MachineDirectory Copy()
+    {
+        var tasks = new InMemoryTaskStateStore();
+        _ = tasks.WriteAsync([.. Tasks.Tasks.Select(static t => new TaskStateWrite(t.Task.Id, t))], CancellationToken.None);
+        return new(Disk.Copy(seed: 1), Identity.Copy(), tasks);
+    }
+}
