@@ -30,7 +30,7 @@ guided() {
   rm -rf "$directory"
   mkdir -p "$directory/examples"
   cp -r "artifacts/bin/$project/release" "$directory/program"
-  local test=("$directory/program/$project" --progress off --filter-trait 'Level=*' --filter-class "*.$2")
+  local test=("$directory/program/$project" --progress off --pre-enumerate-theories off --filter-trait 'Level=*' --filter-class "*.$2")
   SWARM_FUZZ_EXAMPLES=$directory/examples "${test[@]}"
   for assembly in $3; do dotnet sharpfuzz "$directory/program/$assembly.dll"; done
 

@@ -60,8 +60,15 @@ internal static class CertificatePathValidator
                 continue;
             }
 
-            var names = new X509SubjectAlternativeNameExtension(extension.RawData);
-            return names.EnumerateDnsNames().Any(n => string.Equals(n, name, StringComparison.OrdinalIgnoreCase));
+            try
+            {
+                var names = new X509SubjectAlternativeNameExtension(extension.RawData);
+                return names.EnumerateDnsNames().Any(n => string.Equals(n, name, StringComparison.OrdinalIgnoreCase));
+            }
+            catch (CryptographicException)
+            {
+                return false;
+            }
         }
 
         return false;

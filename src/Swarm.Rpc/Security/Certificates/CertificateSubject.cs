@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Formats.Asn1;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Security;
@@ -27,6 +28,19 @@ internal sealed record CertificateSubject(string Organization, string Organizati
     /// <param name="certificate">The certificate.</param>
     /// <returns>The subject.</returns>
     public static CertificateSubject Read(X509Certificate2 certificate)
+    {
+        try
+        {
+            return ReadParts(certificate);
+        }
+        catch (CryptographicException)
+        {
+            // A stranger can send any bytes as a subject. They name nobody.
+            return new CertificateSubject("", "", "");
+        }
+    }
+
+    private static CertificateSubject ReadParts(X509Certificate2 certificate)
     {
         string organization = "",
             unit = "",

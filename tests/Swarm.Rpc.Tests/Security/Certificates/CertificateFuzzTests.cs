@@ -13,13 +13,43 @@ public sealed class CertificateFuzzTests
     // The input is a chain of certificates in DER. The keys are fixed, so that the examples are valid in each process.
     private sealed class Target : IFuzzTarget
     {
+        private const string DamagedSubject = """
+            MIIBgzCCASmgAwIBAgIBBDAKBggqhkjOPQQDAjARMQ8wDQYDVQQDEwZtaWRkbGUwHhcNMzAwNTE2MTIwMDAwWhcNMzAwNf///38wMDAwWjA1MRAwDgYDVQQK
+            EwdjCnVzdGVyMRUwEwYDVQQLEwxzd2FybS13b3JrZXIxCjAIBgNVBAMTAWIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAA0zMDA1MTgxMjAwMDBaMBExDzAN
+            BgNVBAMTBm1pZGRsZNgsjJnp08lfkkW6myeYLJrqjsHblLGcRHlZQsDrIqoyo04wTDAMBgNVHRMBAf8EAjAAMA4GA1UdDwEB/wQEAwIHgDATBgNVHSUEDDAK
+            BggrBgEFBQcDAjAXBgNVHREEEDAOggxzd2FybS13b3JrZXIwCgYIKoZIzj0EAwIDSAAwRQIhAJYEVj3kBAVfHOiQfXnfs6inyE/YLj8iJv7LEpabHCQEAiA8
+            QPJkV1SuS++xt4PFOb04w3T0vyjKOrvzFSsNbBPUcjCCAWEwggEGoAMCAQICAQIwCgYIKoZIzj0EAwIwDzENMAsGA1UEAxMEcm9vAIAeFw0zMDA1MTYxMjAw
+            MDBaFwRzED7DCzzPV9quCOk1NK7xRKNZQM9ru6EqDPfL1dZaZTBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABFUPRxAD89+Xw99QaseX9nIfsaH7e49vg9Ik
+            SYplyI4kE2CT1wEuUJpzcVy9CwCjzA/0tcAbP/oZarH7MnBJuOajUTBPMA8GA1UdEwEB/wQFMAMBAf8wDgYDVR0PAQH/BAQDAgIEMBMGA1UdJQQMMAoGCCsG
+            AQUFBwMCMBcGA1UdEQQQMA6CDHN3WmFybS13b3JrZXIwCgYIKoZIzj0EAwIDSQAwRgIhAJrg2zlNH+z74lxqZzX2YKcs0JSUlJSUlJSUlJSUlJSUlJSSLX7e
+            uen7OhBfll5Q0AIhANgJxmTShVChTm5qVsi2PPfAQ5IZNiIM33CJyJGsCNxp
+            """;
+
+        private const string DamagedNames = """
+            MIIBgzCCASmgAwIBAgIBBDAKBggqhkjOPQQDAjARMQ8wDQYDVQQDEwZtaWRkbGUwHhcNMzAwNTE2MTIwMDAwWhcNMzAwNTE4MTIwMDAwWjA1MRAwDgYDZAQK
+            EwdjbHVzdGVyMRUwEwYDVQQLEwxzd2FybS13b3JrZXIxCjAIBgNVBAMTAWIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAARzED4CADzPV9quCOk1NK7xRKNZ
+            QM9ru6EqDPfL1dZaZNgsjJnp08RfkkW6myeYLJrqjsHblLGcRHlZQsDrIqoyo04wTDAMBgNVHRMBAf8EAjAAMA4GA1UdDwEB/wQEAwIHgDATBgNVHSUEDDAK
+            BggrBgEFBQcDAjAXBgNVHREEEDAOggxzdwAAAP93b3JrZXIwCgYIKoZIzj0EAwIDSAAwRQIhAJYEVj3kBAVfHOiQfXnfs6inyE/YLj8iSf7LEpabHCQEAiA8
+            QPJkV1SuS++xt4PFOb04w3T0vyjKOrvzFSsNbBPUcjCCAWEwggEGoAMCAQICAQIwCgYIKoZIzj0EAwIwDzENMAsGA1UEAxMEcm9vdDAeFw0zMDA1MTYxMjAw
+            MDBaFw0zMDA1MTgxMjAwMDBaMBExDzANBgNVBAMTBm1pZGRsZTBZMBMGByqGSM49AgEGCCqGSM49AwEHA0IABFUPRxAD89+Xw99QaseX9nIfsaH7e49vg9Ik
+            SYplyI4kE2CT1wEuUJpzcVy9CwCjzA/0tcAbP/oZarH7MnA2uOajUTBPMA8GA1UdEwEB/wQFMAMBAf8wDgYDVR0PAQH/BAQDAgIEMBMGA1UdJQQMMAoGCCsG
+            AQUFBwMCMBcGA1UdEQQQMA6CDHN3YXJtLXdvcmtlcjAKBggqhkjOPQQDAgNJADBGAiEAmuDbOU0f7PviXGpnNfZgpyzQki1+3rnp+zoQX5ZeUNACIQDYCcZk
+            0oVQoU5ualbItjz3wEOSGTYiDN9wiciRrAjcaQ==
+            """;
+
         private readonly X509Certificate2 _root = Issue("CN=root", 1, "CN=root", 1);
         private readonly X509Certificate2 _middle = Issue("CN=middle", 2, "CN=root", 1);
         private readonly X509Certificate2 _direct = Issue("CN=a, OU=swarm-worker, O=cluster", 3, "CN=root", 1);
         private readonly X509Certificate2 _indirect = Issue("CN=b, OU=swarm-worker, O=cluster", 4, "CN=middle", 2);
 
         public IEnumerable<byte[]> Examples =>
-            [_direct.RawData, [.. _indirect.RawData, .. _middle.RawData], [.. _direct.RawData, .. _root.RawData]];
+            [
+                _direct.RawData,
+                [.. _indirect.RawData, .. _middle.RawData],
+                [.. _direct.RawData, .. _root.RawData],
+                Convert.FromBase64String(DamagedSubject),
+                Convert.FromBase64String(DamagedNames),
+            ];
 
         public Task CheckAsync(byte[] input)
         {
