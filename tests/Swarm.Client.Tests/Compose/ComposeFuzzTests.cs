@@ -59,7 +59,10 @@ public sealed class ComposeFuzzTests
                 """,
         ];
 
-        public IEnumerable<byte[]> Examples => Texts.Select(Encoding.UTF8.GetBytes);
+        // After this key, the parser of YAML ends the mapping without a value.
+        private const string MissingValue = "-\0: &\ufffdaba\ufffd\0: &\ufffdzs";
+
+        public IEnumerable<byte[]> Examples => Texts.Append(MissingValue).Select(Encoding.UTF8.GetBytes);
 
         public Task CheckAsync(byte[] input)
         {

@@ -80,7 +80,7 @@ internal sealed class YamlReader
     {
         _values++;
         RequireSize(at, depth);
-        ParsingEvent next = _parser.Consume<ParsingEvent>();
+        ParsingEvent next = _parser.TryConsume<AnchorAlias>(out AnchorAlias? found) ? found : _parser.Consume<NodeEvent>();
         at = at with { Line = (int)next.Start.Line };
         if (next is AnchorAlias alias)
         {
