@@ -281,4 +281,18 @@ internal static partial class HostingLog
 
     [LoggerMessage(EventId = 36, Level = LogLevel.Warning, Message = "node {Node} stops its parts: {Reason}")]
     public static partial void Interrupted(ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        EventId = 37,
+        Level = LogLevel.Warning,
+        Message = "node {Node} needs a new log, but no leader has accepted its demotion yet. It tries again: {Reason}"
+    )]
+    public static partial void NewLogRejected(ILogger logger, string node, string reason);
+
+    [LoggerMessage(
+        EventId = 38,
+        Level = LogLevel.Warning,
+        Message = "the node cannot check whether this machine has another address. It tries again: {Reason}"
+    )]
+    public static partial void AddressNotChecked(ILogger logger, string reason);
 }

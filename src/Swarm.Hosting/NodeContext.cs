@@ -84,6 +84,12 @@ internal sealed class NodeContext
     /// <summary>Gets the last text of <see cref="ReportWait"/>. It has a meaning only while the node starts. Thread-safe.</summary>
     public string WaitReason => _waitReason;
 
+    /// <summary>
+    /// Gets whether the node joins the cluster in its options. Machines start in any order, so it then waits. A person who calls a method needs
+    /// the response.
+    /// </summary>
+    public bool WaitsForCluster => !Options.IsClusterOptional && JoinToken == Options.JoinToken;
+
     /// <summary>Reports that the start of the node depends on other machines. A web application then starts its web server.</summary>
     /// <param name="reason">The text for the health check, in one line.</param>
     public void ReportWait(string reason)

@@ -24,7 +24,6 @@ public sealed class SwarmNodeOptions
     internal const int MaxManagers = 64;
 
     private const int MinSecretLength = 32;
-    private TimeSpan? _clusterTimeout;
     private bool _hasManagers;
 
     /// <summary>
@@ -103,12 +102,8 @@ public sealed class SwarmNodeOptions
 
     /// <summary>Gets or sets how long a node waits for its cluster at its first start: for <see cref="Peers"/>, <see cref="FirstNode"/> or
     /// <see cref="JoinAddress"/>.</summary>
-    /// <value>Default: 5 min, and no limit with <see cref="Peers"/>. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
-    public TimeSpan ClusterTimeout
-    {
-        get => _clusterTimeout ?? (Peers.Count > 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMinutes(5));
-        set => _clusterTimeout = value;
-    }
+    /// <value>Default: no limit. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
+    public TimeSpan ClusterTimeout { get; set; } = Timeout.InfiniteTimeSpan;
 
     /// <summary>
     /// Gets or sets whether the node can run without a cluster. If true, a start neither creates nor joins a cluster: call

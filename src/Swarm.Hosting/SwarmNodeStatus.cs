@@ -45,7 +45,7 @@ public sealed record SwarmNodeStatus(
     public string CertificateProblem { get; internal init; } = "";
 
     /// <summary>
-    /// Gets the reason why the manager part is not running although the node must be a manager, in one line. Empty if it is running or not
+    /// Gets why the manager part is not running or accepts no requests, although the node must be a manager, in one line. Empty if it works or not
     /// needed.
     /// </summary>
     public string ManagerProblem { get; internal init; } = "";

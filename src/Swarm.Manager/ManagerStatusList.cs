@@ -53,14 +53,14 @@ public sealed class ManagerStatusList
             );
     }
 
-    /// <summary>Converts the list to the form that workers receive.</summary>
-    /// <returns>All managers, with equal weights.</returns>
-    internal IReadOnlyList<WeightedPeer> ToPeers()
+    /// <summary>Converts a list to the form that workers receive.</summary>
+    /// <returns>All managers. The reachable ones have equal weights.</returns>
+    internal static IReadOnlyList<WeightedPeer> ToPeers(IReadOnlyList<ManagerMember> members)
     {
         const int Weight = 10;
         return
         [
-            .. _members.Select(member => new WeightedPeer
+            .. members.Select(member => new WeightedPeer
             {
                 Peer = new Api.Peer { NodeId = member.NodeId, Addr = member.Addr },
                 Weight = member.Reachability == RaftMemberStatus.Types.Reachability.Reachable ? Weight : MissingWeight,

@@ -91,7 +91,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Func<CancellationToken, Task<StoreView>> read = _group.ReadAsync;
 
         // The services that start and stop with the manager, in this order.
-        _parts.Add(StartDispatcher, _dispatcher.DisposeAsync);
+        _parts.Add(() => StartDispatcher(nodeId), _dispatcher.DisposeAsync);
         var nodeCa = _parts.Add(new NodeCaService(Writer, options.Ca, issuer, Box("ca"), Log<NodeCaService>(), external));
         _parts.Add(new RootRotationManager(Writer, options.Ca, issuer, ManagerStatuses, Box("roots"), Log<RootRotationManager>()));
         _parts.Add(new NetworkKeyManager(Writer, issuer, Box("network-keys"), Log<NetworkKeyManager>()));
@@ -110,7 +110,18 @@ public sealed class SwarmManager : IAsyncDisposable
         _group.OnFailure(watch.End);
         if (options.Managers is { } managers && _group.CanChange)
         {
-            _parts.Add(new ManagerKeeper(managers, nodeId, Writer, ManagerStatuses, issuer, Box("manager-keeper"), Log<SwarmManager>()));
+            _parts.Add(
+                new ManagerKeeper(
+                    managers,
+                    options.ReplacementDelay,
+                    nodeId,
+                    Writer,
+                    ManagerStatuses,
+                    issuer,
+                    Box("manager-keeper"),
+                    Log<SwarmManager>()
+                )
+            );
         }
 
         _parts.Add(new ReactorRunner(() => new RestartLog(Log<RestartLog>()), Writer, Box("restart-log"), Log<RestartLog>()));
@@ -334,11 +345,17 @@ public sealed class SwarmManager : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private void StartDispatcher()
+    private void StartDispatcher(string nodeId)
     {
         _dispatcher.Start();
-        ManagerStatuses.Changed += (_, _) => _dispatcher.SetManagers(ManagerStatuses.ToPeers());
-        _dispatcher.SetManagers(ManagerStatuses.ToPeers());
+        ManagerStatuses.Changed += (_, _) => SendManagers(nodeId);
+        SendManagers(nodeId);
+    }
+
+    private void SendManagers(string nodeId)
+    {
+        IReadOnlyList<ManagerMember> members = ManagerStatuses.Members;
+        _dispatcher.SetManagers(ManagerStatusList.ToPeers(members), members.Any(m => m.IsLeader && m.NodeId == nodeId));
     }
 
     private async Task WaitForClusterAsync()

@@ -110,7 +110,7 @@ public sealed class SwarmNodeOptionsTests
         options.Validate();
         Assert.Equal(["app-1", "app-2", "app-3"], options.Peers);
         Assert.Equal((PeersTests.Secret, 3, false), (options.Secret, options.Managers, options.HasListenPort));
-        Assert.Equal(new SwarmNodeOptions { Peers = options.Peers }.ClusterTimeout, options.ClusterTimeout);
+        Assert.Equal(Timeout.InfiniteTimeSpan, options.ClusterTimeout);
     }
 
     private static SwarmNodeOptions Wrong(string what) =>

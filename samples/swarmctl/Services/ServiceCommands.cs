@@ -49,6 +49,7 @@ internal static class ServiceCommands
             ServiceSpec spec = new ServiceSpecMapper(flags, run.Result).Create();
             (await flags.Registry.PrepareAsync(run, spec.Task.Container?.Image, isNew: true))(spec);
             Service service = await run.Client.Services.CreateAsync(spec, run.Cancellation);
+            await WarnAboutLabelsAsync(run, spec);
             run.Output.WriteLine(service.Id);
             await wait.WaitAsync(run, service.Id);
         });
@@ -84,15 +85,18 @@ internal static class ServiceCommands
                     image ?? service.Spec.Task?.Container?.Image,
                     isNew: image is not null
                 );
+                ServiceSpec updated = service.Spec;
                 bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(
                     service,
                     spec =>
                     {
                         mapper.Apply(spec);
                         setImage(spec);
+                        updated = spec;
                     },
                     run.Cancellation
                 );
+                await WarnAboutLabelsAsync(run, updated);
                 await ScaleCommand.ReportEndAsync(run, service);
                 if (!hasChanged)
                 {
@@ -107,6 +111,9 @@ internal static class ServiceCommands
             await wait.WaitAsync(run, service.Id);
         });
     }
+
+    private static Task WarnAboutLabelsAsync(Invocation run, ServiceSpec spec) =>
+        GatewayLabels.FindWarning(spec) is { } warning ? run.Cli.Error.WriteLineAsync($"Warning: {warning}.") : Task.CompletedTask;
 
     // A process refers to its secrets and configs only by their ids. It can use any version.
     private static async Task<HashSet<string>> FindRemovedAsync(Invocation run, ServiceFlags flags)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core;
@@ -75,6 +76,19 @@ public static class GatewayLabels
 
     /// <summary>The label of a worker that may run a gateway. Only operators set the labels in the spec of a node.</summary>
     internal const string NodeLabel = "swarm.gateway";
+
+    /// <summary>Finds a label of a service that is valid, but cannot have its effect. Thread-safe.</summary>
+    /// <param name="spec">The spec of the service.</param>
+    /// <returns>The reason and what to do, without a full stop. Null if there is no such label.</returns>
+    /// <exception cref="ArgumentNullException"><paramref name="spec"/> is null.</exception>
+    public static string? FindWarning(ServiceSpec spec)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        return GatewayPort.IsStickyBehindMesh(spec)
+            ? $"{Sticky} cannot keep a browser with one task of service {spec.Annotations.Name}: gateways reach its tasks only through the routing mesh. "
+                + "Run it as containers, or as processes without a published port and without networks"
+            : null;
+    }
 
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
     internal static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";

@@ -31,6 +31,10 @@ internal static class GatewayPort
             ])
             : endpoint;
 
+    /// <summary>Checks whether a sticky service publishes its port through the routing mesh, and cannot have a port for the gateways.</summary>
+    public static bool IsStickyBehindMesh(ServiceSpec spec) =>
+        spec.Task?.Container is null && FindStickyMeshPort(spec.Annotations, spec.Endpoint) is not null;
+
     private static uint Find(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)
     {
         if (
@@ -42,18 +46,13 @@ internal static class GatewayPort
             return 0;
         }
 
-        IEnumerable<PortConfig> ports = (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
-        if (
-            bool.TryParse(LabelValues.Find(service, GatewayLabels.Sticky), out bool isSticky)
-            && isSticky
-            && Select(ports, LabelValues.Find(service, GatewayLabels.Port))
-                is { PublishMode: PortConfig.Types.PublishMode.Ingress } balanced
-        )
+        if (FindStickyMeshPort(service, endpoint) is { } balanced)
         {
             // The routing mesh would select another task for each connection.
             return balanced.TargetPort;
         }
 
+        IEnumerable<PortConfig> ports = GetTcpPorts(endpoint);
         if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
         {
             return ports.Any() ? 0
@@ -64,6 +63,20 @@ internal static class GatewayPort
         uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);
         return ports.Any(p => p.TargetPort == number || p.PublishedPort == number) ? 0 : number;
     }
+
+    private static PortConfig? FindStickyMeshPort(Annotations? service, EndpointSpec? endpoint)
+    {
+        if (!bool.TryParse(LabelValues.Find(service, GatewayLabels.Sticky), out bool isSticky) || !isSticky)
+        {
+            return null;
+        }
+
+        PortConfig? port = Select(GetTcpPorts(endpoint), LabelValues.Find(service, GatewayLabels.Port));
+        return port?.PublishMode == PortConfig.Types.PublishMode.Ingress ? port : null;
+    }
+
+    private static IEnumerable<PortConfig> GetTcpPorts(EndpointSpec? endpoint) =>
+        (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
 
     private static PortConfig? Select(IEnumerable<PortConfig> ports, string? label)
     {

@@ -7,7 +7,8 @@ namespace Swarm.Core;
 /// <summary>Finds two programs that run with the identity of one node, for example on machines from the same disk image.</summary>
 /// <remarks>
 /// Each start of a program has its own <i>instance</i> id. A new instance always gets the session, because it is usually a restart. If the
-/// older instance takes the session back, both are running. Then the managers reject the newer one as a copy.
+/// older instance takes the session back, both are running. Then the managers reject the newer one as a copy. A new instance
+/// that the volume plugins know as another machine is rejected at once: the managers would attach the volumes of the node to the wrong machine.
 /// </remarks>
 internal static class NodeInstances
 {
@@ -26,6 +27,11 @@ internal static class NodeInstances
     /// <summary>Checks whether a description comes from a program that started while the program of the node was running.</summary>
     public static bool IsCopy(Node stored, NodeDescription? sent)
     {
+        if (stored.Status?.State == NodeStatus.Types.State.Ready && IsOtherMachine(stored.Description, sent))
+        {
+            return true;
+        }
+
         string[] order = GetOrder(stored.Description);
         return stored.Status?.State != NodeStatus.Types.State.Down
             && Array.IndexOf(order, Get(stored.Description, Label)) is >= 0 and int current
@@ -39,21 +45,7 @@ internal static class NodeInstances
     /// <summary>Sets the order of the instances in the description that a node sent.</summary>
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {
-        (string current, string instance) = (Get(stored.Description, Label), Get(next, Label));
-        string[] order = GetOrder(stored.Description);
-        if (stored.Status?.State == NodeStatus.Types.State.Down || instance.Length == 0)
-        {
-            order = [];
-        }
-        else if (!order.Contains(instance))
-        {
-            // After the end of a program, its restart keeps its rank.
-            order =
-                stored.Status?.State == NodeStatus.Types.State.Ready
-                    ? [.. order, instance]
-                    : [.. order.Select(id => id == current ? instance : id)];
-        }
-
+        string[] order = AddToOrder(stored, Get(next, Label));
         string label = order.Length > 1 ? string.Join(' ', order.TakeLast(MaxInstances)) : "";
         if (label == Get(next, OrderLabel))
         {
@@ -68,6 +60,38 @@ internal static class NodeInstances
         }
 
         return completed;
+    }
+
+    private static bool IsOtherMachine(NodeDescription? stored, NodeDescription? sent) =>
+        stored is not null
+        && sent is not null
+        && Get(stored, Label) != Get(sent, Label)
+        && stored.CsiInfo.Any(a =>
+            a.NodeId.Length > 0 && sent.CsiInfo.Any(b => b.PluginName == a.PluginName && b.NodeId.Length > 0 && b.NodeId != a.NodeId)
+        );
+
+    private static string[] AddToOrder(Node stored, string instance)
+    {
+        NodeStatus.Types.State? state = stored.Status?.State;
+        if (state == NodeStatus.Types.State.Down || instance.Length == 0)
+        {
+            return [];
+        }
+
+        string[] order = GetOrder(stored.Description);
+        if (order.Contains(instance))
+        {
+            return order;
+        }
+
+        if (state == NodeStatus.Types.State.Ready)
+        {
+            return [.. order, instance];
+        }
+
+        // The former program has ended. Its restart keeps its rank.
+        string former = Get(stored.Description, Label);
+        return [.. order.Select(id => id == former ? instance : id)];
     }
 
     private static string[] GetOrder(NodeDescription? description) =>

@@ -19,7 +19,6 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
 {
     private const byte Caller = 1;
     private const byte Server = 2;
-    private const int KeyIterations = 100_000;
     private const int MaxProblemLength = 300;
     private const string OtherSecret = "it has another secret. Set the same SwarmNodeOptions.Secret on all machines";
 
@@ -28,10 +27,8 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
     // Certificates are valid from one hour before they are issued. Nodes with larger differences would reject each other.
     private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
 
-    // A false server receives a proof, and can test guesses with it. The iterations make each guess expensive.
-    private readonly Lazy<byte[]> _key = new(() =>
-        Rfc2898DeriveBytes.Pbkdf2(secret, "swarm.ext.v1.Formation"u8, KeyIterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes)
-    );
+    // A false server receives a proof, and can test guesses with it. The derivation makes each guess expensive.
+    private readonly Lazy<byte[]> _key = new(() => issuer.DeriveKey(secret, "swarm.ext.v1.Formation"u8));
 
     /// <summary>Creates the service for other peers.</summary>
     /// <param name="credentials">The credentials of the server.</param>

@@ -58,7 +58,7 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.ManagerProblem.Length > 0)
         {
-            yield return $"the manager part is not running: {status.ManagerProblem}";
+            yield return status.HasManager ? status.ManagerProblem : $"the manager part is not running: {status.ManagerProblem}";
         }
 
         if (status is { HasManager: true, HasLeader: false })

@@ -214,8 +214,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
     {
-        // Machines start in any order, so a node waits for the manager in its options. A person who calls a method waits for the response.
-        bool waits = !context.Options.IsClusterOptional && context.JoinToken == context.Options.JoinToken;
+        bool waits = context.WaitsForCluster;
         TimeSpan timeout = waits ? context.Options.ClusterTimeout : context.Options.StartTimeout;
         using var limit = new CancellationTokenSource(timeout, context.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
@@ -246,11 +245,17 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
     }
 
-    private static SwarmException AddRecovery(SwarmException error) =>
-        error.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
-        && !error.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal)
-            ? new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error)
-            : error;
+    // A new node cannot know whether the cluster is electing a leader, or has lost its majority.
+    private static SwarmException AddRecovery(SwarmException error)
+    {
+        bool hasNoLeader = error.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal);
+        if (!hasNoLeader || error.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal))
+        {
+            return error;
+        }
+
+        return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
+    }
 
     // All managers can have the same list. Nothing listens at the address of this node yet.
     private IReadOnlyList<string> FindOtherAddresses()

@@ -14,11 +14,21 @@ namespace Swarm.Hosting.Life;
 /// <param name="followsRole">True if the manager part follows the role. False if it starts only once, with a log in memory.</param>
 /// <param name="role">The role in the certificate of the node.</param>
 /// <param name="hasData">True if the node has data of a manager.</param>
+/// <param name="requestsNewLog">True if the leader selects the managers. A manager whose log is unusable then requests its demotion.</param>
 /// <param name="outputs">Receives the actions to execute, in order.</param>
-internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool hasData, List<NodeLifeOutput> outputs)
+internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
 {
     /// <summary>The time that a removed member waits for its next certificate. It was probably demoted.</summary>
     public static readonly TimeSpan RoleWait = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// The time in which another manager can accept a node that one manager calls removed. That manager may have formed a new cluster alone,
+    /// while the others still elect their leader.
+    /// </summary>
+    public static readonly TimeSpan RemovalWait = TimeSpan.FromSeconds(30);
+
+    /// <summary>The delay before each request for a new log.</summary>
+    public static readonly TimeSpan NewLogDelay = TimeSpan.FromSeconds(5);
 
     // Each further failure doubles the delay.
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
@@ -31,6 +41,9 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     private DateTimeOffset? _runningSince;
     private DateTimeOffset _nextStart;
     private DateTimeOffset _nextDeletion;
+
+    // Null if no request is needed, or if one is in progress or was accepted.
+    private DateTimeOffset? _nextLogRequest;
 
     private enum Activity
     {
@@ -61,7 +74,10 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     public NodeRole Role { get; private set; } = role;
 
     /// <summary>Gets whether the managers removed the complete node from the cluster, and not only its manager.</summary>
-    public bool IsNodeRemoved { get; private set; }
+    public bool IsNodeRemoved => RemovalIsCertainAt is not null;
+
+    /// <summary>Gets the time from which the removal of the node counts as the decision of its cluster. Null if it was not removed.</summary>
+    public DateTimeOffset? RemovalIsCertainAt { get; private set; }
 
     /// <summary>Gets whether the first start of the manager part has ended, with any result.</summary>
     public bool HasTried { get; private set; }
@@ -111,17 +127,21 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
                 OnDataDeleted(now);
                 break;
             case NodeLifeInput.MemberRemoved removed when followsRole && _data != Data.OfRemovedMember:
-                OnMemberRemoved(removed.WithNode);
+                OnMemberRemoved(removed.WithNode, now);
+                break;
+            case NodeLifeInput.NewLogRejected rejected when _data == Data.Damaged:
+                _nextLogRequest = now + NewLogDelay;
+                outputs.Add(new NodeLifeOutput.NewLogRejected(rejected.Error));
                 break;
             case NodeLifeInput.CertificateRenewed renewed:
                 Role = renewed.Role;
                 break;
             case NodeLifeInput.SessionOpened:
                 // A manager accepted this node, so an earlier rejection was not the decision of the cluster.
-                IsNodeRemoved = false;
+                RemovalIsCertainAt = null;
                 break;
             case NodeLifeInput.NodeRejected:
-                OnNodeRemoved();
+                OnNodeRemoved(now + RemovalWait);
                 break;
         }
     }
@@ -159,10 +179,17 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
             case Activity.Off when !MustWork:
                 Begin(Activity.DeletingData, new NodeLifeOutput.DeleteManagerData());
                 break;
-            case Activity.Off when _data != Data.Damaged && now < _nextStart:
+            case Activity.Off when _data == Data.Damaged && now >= _nextLogRequest:
+                _nextLogRequest = null;
+                outputs.Add(new NodeLifeOutput.RequestNewLog());
+                break;
+            case Activity.Off when _data == Data.Damaged:
+                NextDue = _nextLogRequest;
+                break;
+            case Activity.Off when now < _nextStart:
                 NextDue = _nextStart;
                 break;
-            case Activity.Off when _data != Data.Damaged:
+            case Activity.Off:
                 _data = Data.Usable;
                 Begin(Activity.Starting, new NodeLifeOutput.StartManager());
                 break;
@@ -195,7 +222,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         {
             _nextStart = now + MaxRetryDelay;
             outputs.Add(new NodeLifeOutput.ManagerFailed(error, MaxRetryDelay, WasRunning: false));
-            OnNodeRemoved();
+            OnNodeRemoved(now + RemovalWait);
         }
         else if (error is not OperationCanceledException)
         {
@@ -209,7 +236,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         outputs.Add(output);
     }
 
-    private void OnMemberRemoved(bool withNode)
+    private void OnMemberRemoved(bool withNode, DateTimeOffset now)
     {
         if (_activity is Activity.Off or Activity.Stopping or Activity.DeletingData)
         {
@@ -219,7 +246,8 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         (_data, _activity) = (Data.OfRemovedMember, _activity == Activity.Running ? Activity.MustStop : _activity);
         if (withNode)
         {
-            OnNodeRemoved();
+            // A majority of the other members has said so.
+            OnNodeRemoved(now);
         }
         else
         {
@@ -227,12 +255,16 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         }
     }
 
-    private void OnNodeRemoved()
+    private void OnNodeRemoved(DateTimeOffset certainAt)
     {
         if (!IsNodeRemoved)
         {
-            IsNodeRemoved = true;
             outputs.Add(new NodeLifeOutput.NodeRemoved());
+        }
+
+        if (RemovalIsCertainAt is null || certainAt < RemovalIsCertainAt)
+        {
+            RemovalIsCertainAt = certainAt;
         }
     }
 
@@ -255,6 +287,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         if (NeedsNewLog(failure))
         {
             _data = _data == Data.Usable ? Data.Damaged : _data;
+            _nextLogRequest = requestsNewLog ? now + NewLogDelay : null;
             return null;
         }
 

@@ -16,8 +16,6 @@ namespace Swarm.Hosting.Life;
 /// </summary>
 internal sealed class NodeLife : IDisposable
 {
-    private static readonly TimeSpan DemotionDelay = TimeSpan.FromSeconds(5);
-
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
     private readonly NodeLifeMachine _machine;
@@ -37,6 +35,7 @@ internal sealed class NodeLife : IDisposable
     private CancellationTokenSource _stopping = new();
     private CancellationTokenSource? _managerStart;
     private CertificateRenewer? _renewer;
+    private Task _addressWatching = Task.CompletedTask;
     private Exception? _stopError;
     private bool _isStepping;
 
@@ -108,11 +107,14 @@ internal sealed class NodeLife : IDisposable
     public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
     {
         _telemetry.Reset();
-        return CallAsync(
-            UserCall.Enter,
-            new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster, HasPeers: _context.Peers is not null),
-            cancellationToken
-        );
+        var enter = new NodeLifeInput.Enter(otherwise)
+        {
+            ForcesNewCluster = _context.ForcesNewCluster,
+            HasPeers = _context.Peers is not null,
+            LeaderSelectsManagers = _context.Options.Managers is not null,
+            WaitsForCluster = _context.WaitsForCluster,
+        };
+        return CallAsync(UserCall.Enter, enter, cancellationToken);
     }
 
     /// <summary>Leaves the cluster and deletes its state.</summary>
@@ -244,6 +246,9 @@ internal sealed class NodeLife : IDisposable
             case NodeLifeOutput.Demote:
                 Demote();
                 break;
+            case NodeLifeOutput.RequestNewLog:
+                RequestNewLog();
+                break;
             default:
                 Report(output);
                 break;
@@ -302,7 +307,7 @@ internal sealed class NodeLife : IDisposable
             },
         };
         _renewer.Start(_stopping.Token);
-        _addressWatch.Start(_stopping.Token);
+        _addressWatching = _addressWatch.RunAsync(_stopping.Token);
         _controlApi.Open();
     }
 
@@ -369,10 +374,27 @@ internal sealed class NodeLife : IDisposable
         }
     }
 
+    private async void RequestNewLog()
+    {
+        CancellationToken stopping = _stopping.Token;
+        try
+        {
+            await Client.Nodes.UpdateAsync(_context.Current.NodeId, static spec => spec.DesiredRole = NodeRole.Worker, stopping);
+        }
+        catch (Exception e)
+        {
+            if (!stopping.IsCancellationRequested)
+            {
+                Step(new NodeLifeInput.NewLogRejected(e));
+            }
+        }
+    }
+
     private async Task<NodeLifeInput> CloseAsync(bool deletesState)
     {
         await (_renewer?.StopAsync() ?? Task.CompletedTask);
         _renewer = null;
+        await _addressWatching;
         await _controlApi.CloseAsync();
         _keys.Close();
         if (deletesState)
@@ -429,6 +451,9 @@ internal sealed class NodeLife : IDisposable
             case NodeLifeOutput.ManagerFailed failed:
                 OnManagerFailed(failed, nodeId);
                 break;
+            case NodeLifeOutput.NewLogRejected rejected:
+                HostingLog.NewLogRejected(_context.Logger, nodeId, rejected.Error.Message);
+                break;
             case NodeLifeOutput.Interrupted interrupted:
                 _telemetry.StateReason = interrupted.Reason;
                 HostingLog.Interrupted(_context.Logger, nodeId, interrupted.Reason);
@@ -472,28 +497,6 @@ internal sealed class NodeLife : IDisposable
         }
     }
 
-    // Only a leader can accept the demotion. So the log is deleted only if the cluster works without it.
-    private async void RequestNewLog(string nodeId, CancellationToken stopping)
-    {
-        while (
-            !stopping.IsCancellationRequested
-            && _context.Credentials.Current?.Role == NodeRole.Manager
-            && _telemetry.ManagerProblem.Length > 0
-        )
-        {
-            try
-            {
-                await Task.Delay(DemotionDelay, _context.Time, stopping);
-                await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, stopping);
-                return;
-            }
-            catch (Exception e) when (e is SwarmException or OperationCanceledException)
-            {
-                // The health check shows the problem until an attempt succeeds.
-            }
-        }
-    }
-
     // No user waits for this start.
     private void OnEnteredAgain(Exception? error)
     {
@@ -517,7 +520,6 @@ internal sealed class NodeLife : IDisposable
             _telemetry.ManagerProblem =
                 $"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log";
             HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
-            RequestNewLog(nodeId, _stopping.Token);
         }
         else if (failed.RetryDelay is not { } delay)
         {

@@ -10,9 +10,20 @@ internal abstract record NodeLifeInput
     /// The user starts the node, or lets it create or join a cluster. <see cref="NodeLifeMachine.CanEnter"/> must be true.
     /// </summary>
     /// <param name="Otherwise">The action if the node does not belong to a cluster yet.</param>
-    /// <param name="ForcesNewCluster">True if this start makes the node the only manager. Then an error of its log ends the start.</param>
-    /// <param name="HasPeers">True if the node can join again by itself, as a new node.</param>
-    internal sealed record Enter(EntryKind Otherwise, bool ForcesNewCluster = false, bool HasPeers = false) : NodeLifeInput;
+    internal sealed record Enter(EntryKind Otherwise) : NodeLifeInput
+    {
+        /// <summary>Gets whether this start makes the node the only manager. Then an error of its log ends the start.</summary>
+        public bool ForcesNewCluster { get; init; }
+
+        /// <summary>Gets whether the node can join again by itself, as a new node.</summary>
+        public bool HasPeers { get; init; }
+
+        /// <summary>Gets whether the leader promotes a node when a manager is missing.</summary>
+        public bool LeaderSelectsManagers { get; init; }
+
+        /// <summary>Gets whether a new manager continues if the other managers do not respond in time.</summary>
+        public bool WaitsForCluster { get; init; }
+    }
 
     /// <summary>The user lets the node leave its cluster.</summary>
     /// <param name="Force">True to leave without a demotion.</param>
@@ -91,6 +102,9 @@ internal abstract record NodeLifeInput
 
     /// <summary>The demotion was rejected.</summary>
     internal sealed record DemotionFailed(Exception Error) : NodeLifeInput;
+
+    /// <summary>No leader accepted the demotion of a manager that needs a new log.</summary>
+    internal sealed record NewLogRejected(Exception Error) : NodeLifeInput;
 
     /// <summary>Everything that belonged to the cluster is closed.</summary>
     /// <param name="Error">The first error of a part that could not close, or the reason why the state could not be deleted. Null after

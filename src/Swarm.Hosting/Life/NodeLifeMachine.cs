@@ -34,6 +34,8 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 
     // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
     private bool _isUsed;
+
+    // Whether the node had a session since the user started it, or since it joined as a new node.
     private bool _hadSession;
 
     // The stages in their order. After Closing, the node is Closed again, or Stopped permanently.
@@ -75,10 +77,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     public bool IsStopped => _stage == Stage.Stopped;
 
     /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
-    public DateTimeOffset? NextDue =>
-        _ending is not null ? null
-        : _startDeadline is null || _manager?.NextDue < _startDeadline ? _manager?.NextDue
-        : _startDeadline;
+    public DateTimeOffset? NextDue => _ending is null ? Earlier(Earlier(_startDeadline, JoinsAgainAt), _manager?.NextDue) : null;
+
+    // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster.
+    private DateTimeOffset? JoinsAgainAt => _enter.HasPeers && !_hadSession && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
 
     private bool IsLeaving => _call == UserCall.Leave;
 
@@ -111,6 +113,8 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         return [.. _outputs];
     }
 
+    private static DateTimeOffset? Earlier(DateTimeOffset? a, DateTimeOffset? b) => a is null || b < a ? b : a;
+
     private void Process(NodeLifeInput input, DateTimeOffset now)
     {
         switch (input)
@@ -132,12 +136,11 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 _manager?.Process(input, now);
                 break;
             case NodeLifeInput.Enter enter when CanEnter:
-                (_stage, _call, _enter) = (Stage.Loading, UserCall.Enter, enter);
-                _outputs.Add(new NodeLifeOutput.LoadIdentity());
+                _hadSession = false;
+                Load(enter);
                 break;
             case NodeLifeInput.Cancel { Call: UserCall.Enter } when _call == UserCall.Enter:
-                var cancelled = new OperationCanceledException("the start of the node was cancelled");
-                _ending = End(cancelled) is { EntersAgain: true } again ? again with { EntersAgain = false, Error = cancelled } : _ending;
+                CancelStart();
                 break;
             case NodeLifeInput.Leave leave:
                 OnLeave(leave.Force);
@@ -218,8 +221,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     // Starts and stops the parts of a node that is in a cluster and stays there.
     private void Advance(ManagerRoleMachine manager, DateTimeOffset now)
     {
-        // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster.
-        if (manager.IsNodeRemoved && _enter.HasPeers && !_hadSession && !IsLeaving)
+        if (now >= JoinsAgainAt)
         {
             JoinAgain("the node was removed from the cluster while it was off");
             return;
@@ -282,10 +284,32 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         }
     }
 
+    private void Load(NodeLifeInput.Enter enter)
+    {
+        _stage = Stage.Loading;
+        _call = UserCall.Enter;
+        _enter = enter;
+        _startDeadline = null;
+        _outputs.Add(new NodeLifeOutput.LoadIdentity());
+    }
+
+    private void CancelStart()
+    {
+        var cancelled = new OperationCanceledException("the start of the node was cancelled");
+        Ending ending = End(cancelled);
+        if (ending.EntersAgain)
+        {
+            _ending = ending with { EntersAgain = false, Error = cancelled };
+        }
+    }
+
     private void OnEntered(NodeLifeInput.Entered entered)
     {
-        (_stage, _origin, _isUsed, _hadSession) = (Stage.Open, entered.Origin, false, false);
-        _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _outputs);
+        _stage = Stage.Open;
+        _origin = entered.Origin;
+        _isUsed = false;
+        _hadSession &= !IsNew;
+        _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.StartRenewal());
@@ -298,9 +322,15 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         bool isLogFailure =
             !_enter.ForcesNewCluster && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
-        return failed.Error is OperationCanceledException
-            || _call != UserCall.Enter
-            || (failed.KnowsOthers && (_origin == IdentityOrigin.Loaded || (_origin == IdentityOrigin.LoadedAsMember && isLogFailure)));
+        bool isLate = _enter.WaitsForCluster && failed.Error is SwarmException { Code: SwarmErrorCode.DeadlineExceeded };
+        bool worksWithOthers = _origin switch
+        {
+            IdentityOrigin.Loaded => true,
+            IdentityOrigin.LoadedAsMember => isLogFailure,
+            IdentityOrigin.Joined => isLate,
+            _ => false,
+        };
+        return failed.Error is OperationCanceledException || _call != UserCall.Enter || (failed.KnowsOthers && worksWithOthers);
     }
 
     private void JoinAgain(string reason)
@@ -336,14 +366,14 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     private void OnClosed(Ending ending, Exception? error)
     {
         _outside = GetStateAfter(ending, error);
-        (_stage, _manager, _ending) = (ending.IsFinal ? Stage.Stopped : Stage.Closed, null, null);
-        if (ending is { EntersAgain: true, IsFinal: false } && error is null)
+        _stage = ending.IsFinal ? Stage.Stopped : Stage.Closed;
+        _manager = null;
+        _ending = null;
+        if (ending.EntersAgain && !ending.IsFinal && error is null)
         {
             // A start that has not ended continues to wait.
-            (_stage, _call, _startDeadline) = (Stage.Loading, UserCall.Enter, null);
-            _enter = _enter with { Otherwise = ending.DeletesState ? EntryKind.Join : EntryKind.None, ForcesNewCluster = false };
             _outputs.Add(new NodeLifeOutput.ResetOptions());
-            _outputs.Add(new NodeLifeOutput.LoadIdentity());
+            Load(_enter with { Otherwise = ending.DeletesState ? EntryKind.Join : EntryKind.None, ForcesNewCluster = false });
             return;
         }
 
@@ -355,14 +385,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 
         if (_call == UserCall.Enter)
         {
-            EndCall(
-                ending.Error
-                    ?? (
-                        ending.IsFinal ? new OperationCanceledException("the node was stopped during its start")
-                        : ending.EntersAgain ? error
-                        : null
-                    )
-            );
+            EndCall(GetStartError(ending, error));
         }
         else if (_call == UserCall.Pause)
         {
@@ -378,6 +401,15 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             _outputs.Add(new NodeLifeOutput.CallEnded(UserCall.Stop, error));
         }
     }
+
+    private static Exception? GetStartError(Ending ending, Exception? closeError) =>
+        ending switch
+        {
+            { Error: { } error } => error,
+            { IsFinal: true } => new OperationCanceledException("the node was stopped during its start"),
+            { EntersAgain: true } => closeError,
+            _ => null,
+        };
 
     private SwarmNodeState GetStateAfter(Ending ending, Exception? closeError) =>
         ending switch

@@ -37,6 +37,15 @@ internal abstract record NodeLifeOutput
     /// <summary>Request the demotion of this manager. Ends with DemotionFailed, or with a renewed certificate.</summary>
     internal sealed record Demote : NodeLifeOutput;
 
+    /// <summary>
+    /// Request the demotion of this manager, because its log is unusable. Only a leader can accept this, so the log is deleted only if the
+    /// cluster works without it. Ends with NewLogRejected, or with a renewed certificate.
+    /// </summary>
+    internal sealed record RequestNewLog : NodeLifeOutput;
+
+    /// <summary>Report that the request for a new log has failed. It is repeated.</summary>
+    internal sealed record NewLogRejected(Exception Error) : NodeLifeOutput;
+
     /// <summary>Cancel all starts, renewals and searches, because the node stops or leaves.</summary>
     internal sealed record CancelAll : NodeLifeOutput;
 

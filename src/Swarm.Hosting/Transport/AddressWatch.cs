@@ -18,56 +18,84 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
     // While a cable is unplugged, the first address of the machine can be that of a bridge. The node returns when the cable does.
     private string _former = "";
 
-    private string Selected =>
-        context.Configured.Advertise.Length > 0 ? ""
-        : context.Peers is not null ? context.Options.Advertise
-        : context.Options.Advertise.Length == 0 ? manager.Selected
-        : "";
-
-    /// <summary>Starts to watch.</summary>
-    /// <param name="stopping">Cancelled when the node stops its parts.</param>
-    public async void Start(CancellationToken stopping)
+    /// <summary>Watches until the node stops its parts. An error is logged, and the next check follows.</summary>
+    /// <param name="stopping">Cancelled when the node stops its parts. The next start selects the address again.</param>
+    public async Task RunAsync(CancellationToken stopping)
     {
-        try
+        while (!stopping.IsCancellationRequested)
         {
-            while (true)
+            try
             {
                 await Task.Delay(Interval, context.Time, stopping);
-                string selected = Selected;
-                if (
-                    (IsLost(selected) || (_former.Length > 0 && !IsLost(_former)))
-                    && await FindOtherAsync(selected, stopping) is { } found
-                    && (IsLost(selected) || found == _former)
-                )
-                {
-                    _former = found == _former ? "" : selected;
-                    changed();
-                }
+                await CheckAsync(stopping);
+            }
+            catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e)
+            {
+                HostingLog.AddressNotChecked(context.Logger, e.Message);
             }
         }
-        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+    }
+
+    private async Task CheckAsync(CancellationToken stopping)
+    {
+        string selected = GetSelected();
+        bool isLost = IsLost(selected);
+        bool isFormerBack = _former.Length > 0 && !IsLost(_former);
+        if (selected.Length == 0 || !(isLost || isFormerBack))
         {
-            // The next start selects the address again.
+            return;
         }
+
+        string? found = await FindAsync(stopping);
+        if (found is null || found == selected || stopping.IsCancellationRequested)
+        {
+            return;
+        }
+
+        if (found == _former)
+        {
+            _former = "";
+            changed();
+        }
+        else if (isLost)
+        {
+            _former = selected;
+            changed();
+        }
+    }
+
+    // Empty if the user has selected the address.
+    private string GetSelected()
+    {
+        if (context.Configured.Advertise.Length > 0)
+        {
+            return "";
+        }
+
+        if (context.Peers is not null)
+        {
+            return context.Options.Advertise;
+        }
+
+        return context.Options.Advertise.Length == 0 ? manager.Selected : "";
     }
 
     private bool IsLost(string address) =>
         IPEndPoint.TryParse(address, out IPEndPoint? parsed) && !context.Dependencies.Network.HasAddress(parsed.Address);
 
-    private async Task<string?> FindOtherAsync(string selected, CancellationToken stopping)
+    // Finds the address that the node would select now. Null if other machines could not reach it.
+    private async Task<string?> FindAsync(CancellationToken stopping)
     {
         try
         {
             string? found = context.Peers is null
                 ? NodeAddresses.GetOfferedAddress("", manager.Listen)
                 : (await context.Dependencies.Peers!.FindOwnAsync(context.Configured, stopping))?.Advertise;
-            return
-                selected.Length > 0
-                && found != selected
-                && IPEndPoint.TryParse(found ?? "", out IPEndPoint? parsed)
-                && !IPAddress.IsLoopback(parsed.Address)
-                ? found
-                : null;
+            return IPEndPoint.TryParse(found ?? "", out IPEndPoint? parsed) && !IPAddress.IsLoopback(parsed.Address) ? found : null;
         }
         catch (SwarmException)
         {

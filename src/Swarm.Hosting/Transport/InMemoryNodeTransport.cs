@@ -31,6 +31,7 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
                     IsWorker = options.IsWorker,
                     IsLastCertificate = options.IsLastCertificate,
                     WorkerClientRole = options.WorkerClientRole,
+                    CertificateRejected = options.CertificateRejected,
                 };
                 listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, services, listen));
             }

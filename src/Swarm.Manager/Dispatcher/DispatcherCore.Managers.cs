@@ -14,7 +14,7 @@ internal sealed partial class DispatcherCore
     private long _lostInEarlierTerms;
     private IReadOnlyList<WeightedPeer> _managers = [];
 
-    // Only the leader knows which managers are reachable.
+    // Only the leader knows which managers are reachable. Its list stays valid during an election.
     private IReadOnlyList<string> _missingAtLeader = [];
 
     /// <summary>True if another manager can be the leader. This manager then keeps its sessions while it has contact with a leader.</summary>
@@ -29,7 +29,6 @@ internal sealed partial class DispatcherCore
         StopLeading();
         _reports.Stop();
         OnReset(view, now);
-        SetMissingAtLeader([]);
         DisconnectSilentNodes(now);
         (_isServing, _directory) = (true, new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now));
         foreach (NodeSession session in _sessions.Connected.ToArray())
@@ -103,10 +102,7 @@ internal sealed partial class DispatcherCore
                 {
                     Index = index,
                     MovedNodeIds = { directory.OnReport(stream, report.Changes, _view, now) },
-                    MissingManagerIds =
-                    {
-                        _managers.Where(static m => m.Weight == ManagerStatusList.MissingWeight).Select(static m => m.Peer.NodeId),
-                    },
+                    MissingManagerIds = { _missingAtLeader },
                 }
             );
             Disconnect(directory.OnReport(NodeDirectory.OwnLink, [], _view, now), now);

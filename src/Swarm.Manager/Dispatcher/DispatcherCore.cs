@@ -75,9 +75,19 @@ internal sealed partial class DispatcherCore : IReactorCore
     }
 
     /// <summary>Sets the managers that nodes can connect to, and sends them to all nodes.</summary>
-    public void SetManagers(IReadOnlyList<WeightedPeer> managers)
+    /// <param name="managers">The managers.</param>
+    /// <param name="isFromLeader">True if this manager has made the list as the leader. The weights then show who is reachable.</param>
+    public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
         _managers = managers;
+        if (isFromLeader)
+        {
+            _missingAtLeader =
+            [
+                .. managers.Where(static m => m.Weight == ManagerStatusList.MissingWeight).Select(static m => m.Peer.NodeId),
+            ];
+        }
+
         SendManagers();
     }
 

@@ -93,10 +93,11 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     /// <summary>Sets the managers that nodes can connect to.</summary>
     /// <param name="managers">The managers, with their node ids and addresses.</param>
-    public void SetManagers(IReadOnlyList<WeightedPeer> managers)
+    /// <param name="isFromLeader">True if this manager has made the list as the leader.</param>
+    public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
         _managers = managers;
-        _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers)));
+        _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers, isFromLeader)));
     }
 
     public override async Task Session(

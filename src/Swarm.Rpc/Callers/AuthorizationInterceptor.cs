@@ -10,7 +10,7 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <remarks>
 /// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
-/// the cluster, and its client must not be revoked. While a client receives a stream, this is checked again for each message. A manager
+/// the cluster, and its client must not be revoked. While a client or a manager receives a stream, this is checked again for each message. A manager
 /// that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
 /// Thread-safe.
 /// </remarks>
@@ -57,9 +57,15 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         return caller;
     }
 
-    // A stream can stay open for days. The streams of nodes end with their sessions.
+    // A stream can stay open for days. The streams of workers end with their sessions.
     private IServerStreamWriter<T> CheckMessages<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
     {
+        string[] managers = authorizer.FindRequiredManagers(caller, context.Method);
+        if (managers.Length > 0)
+        {
+            responses = new CheckedStreamWriter<T>(responses, () => authorizer.RequireManagers(managers));
+        }
+
         if (!caller.Role.IsClient())
         {
             return responses;

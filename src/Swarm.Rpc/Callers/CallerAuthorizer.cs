@@ -68,9 +68,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         {
             if (WithStoredRole(caller, method).Role != CallerRole.Manager)
             {
-                throw new RpcException(
-                    new Status(StatusCode.Unavailable, $"node {caller.NodeId} is no longer a manager. Try another manager")
-                );
+                throw NoLongerManager(caller.NodeId);
             }
 
             var first = new PeerIdentity(origin.Subject, DateTimeOffset.MaxValue, origin.RemoteAddress)
@@ -123,6 +121,35 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             );
         }
     }
+
+    /// <summary>Gets the nodes that must stay managers while a call is open: the node that forwards it, and a caller that needs this role.</summary>
+    public string[] FindRequiredManagers(CallerIdentity caller, string method)
+    {
+        if (caller.IsLocal || IsConsensus(method))
+        {
+            return [];
+        }
+
+        string[] forwarder = caller.ForwardedBy.Length > 0 ? [caller.ForwardedBy] : [];
+        bool needsRole = caller.Role == CallerRole.Manager && !IsAllowed(CallerRole.Worker, rules.Roles(method));
+        return needsRole ? [.. forwarder, caller.NodeId] : forwarder;
+    }
+
+    /// <summary>Checks that nodes were neither demoted nor removed.</summary>
+    /// <exception cref="RpcException">Unavailable: a node is no longer a manager. A new call has its new role.</exception>
+    public void RequireManagers(string[] nodeIds)
+    {
+        foreach (string nodeId in nodeIds)
+        {
+            if (rules.IsWorker(nodeId) || rules.IsBlacklisted(nodeId))
+            {
+                throw NoLongerManager(nodeId);
+            }
+        }
+    }
+
+    private static RpcException NoLongerManager(string nodeId) =>
+        new(new Status(StatusCode.Unavailable, $"node {nodeId} is no longer a manager. Try another manager"));
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
 

@@ -59,6 +59,11 @@ internal sealed class InMemoryListener(
         {
             // The node was off for a long time, and needs a new certificate.
         }
+        catch (SwarmException)
+        {
+            options.CertificateRejected(info.Subject);
+            throw;
+        }
 
         return (
             new PeerIdentity(info.Subject, info.NotAfter, callerHost)

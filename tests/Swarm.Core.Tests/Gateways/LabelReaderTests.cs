@@ -24,6 +24,24 @@ public sealed class LabelReaderTests
     }
 
     [Fact]
+    public void Sticky_WithAPublishedPort_AContainerGetsItsOwnPort_AProcessGetsAWarning()
+    {
+        ServiceSpec process = With((GatewayLabels.Host, "shop.example"), (GatewayLabels.Sticky, "true")).Spec;
+        process.Endpoint = new EndpointSpec
+        {
+            Ports =
+            {
+                new PortConfig { TargetPort = 80, PublishedPort = 8080 },
+            },
+        };
+        ServiceSpec container = process.Clone();
+        container.Task = new TaskSpec { Container = new ContainerSpec() };
+
+        Assert.Equal((80u, null), (GatewayPort.Of(container), GatewayLabels.FindWarning(container)));
+        Assert.Contains("only through the routing mesh", GatewayLabels.FindWarning(process), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void TryRead_OtherLabels_AreNoProblem()
     {
         Assert.False(LabelReader.TryRead(With(("owner", "me")), out _, out string? problem));

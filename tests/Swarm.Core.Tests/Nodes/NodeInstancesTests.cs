@@ -32,6 +32,24 @@ public sealed class NodeInstancesTests
         Assert.Equal(copies, string.Concat("abcd".Where(id => NodeInstances.IsCopy(node, Describe($"{id}")))));
     }
 
+    [Theory]
+    [InlineData(State.Ready, "other", true)]
+    [InlineData(State.Ready, "first", false)]
+    [InlineData(State.Down, "other", false)]
+    public void NewProgram_OnAnotherMachineOfTheVolumePlugin_IsACopyWhileTheNodeIsReady(State state, string machine, bool isCopy)
+    {
+        var node = new Node
+        {
+            Status = new NodeStatus { State = state },
+            Description = Describe("a"),
+        };
+        node.Description.CsiInfo.Add(new NodeCSIInfo { PluginName = "disks", NodeId = "first" });
+        NodeDescription sent = Describe("b");
+        sent.CsiInfo.Add(new NodeCSIInfo { PluginName = "disks", NodeId = machine });
+
+        Assert.Equal(isCopy, NodeInstances.IsCopy(node, sent));
+    }
+
     private static NodeDescription Describe(string instance) =>
         new() { Engine = new EngineDescription { Labels = { [NodeInstances.Label] = instance } } };
 }

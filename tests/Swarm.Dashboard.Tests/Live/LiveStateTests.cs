@@ -64,6 +64,29 @@ public sealed class LiveStateTests
         Assert.Null(ReadState(page).Problem);
     }
 
+    [Theory]
+    [InlineData(false, "unknown")]
+    [InlineData(true, "down")]
+    public void OtherManagersAreUnreachable_TheirStateIsUnknown_IfThisManagerIsAlone(bool hasLeader, string expected)
+    {
+        Node[] managers = [.. Enumerable.Range(1, 3).Select(static n => Samples.Node(n, isManager: true))];
+        managers[0].ManagerStatus = new ManagerStatus { Reachability = RaftMemberStatus.Types.Reachability.Reachable };
+        managers[1].ManagerStatus = new ManagerStatus
+        {
+            Leader = hasLeader,
+            Reachability = hasLeader ? RaftMemberStatus.Types.Reachability.Reachable : RaftMemberStatus.Types.Reachability.Unreachable,
+        };
+        managers[2].ManagerStatus = new ManagerStatus { Reachability = RaftMemberStatus.Types.Reachability.Unreachable };
+        managers[2].Status = new NodeStatus { State = NodeStatus.Types.State.Down };
+        _state.Apply(rows => Array.ForEach(managers, rows.Put));
+        List();
+        using LiveViewer page = _state.Add();
+
+        _state.SetManagers(managers, null);
+
+        Assert.Equal(expected, ReadState(page).Nodes.Single(static n => n.Id == "n3").State);
+    }
+
     /// <summary>After a change of the leader, no node changes in the store.</summary>
     [Fact]
     public void NewLeader_ReachesThePage()

@@ -24,8 +24,10 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     // The planned times that have started a run, and all reports about planned times.
     private readonly Dictionary<DateTimeOffset, PlannedRun> _runs = [];
     private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
+    private readonly Dictionary<ulong, DateTimeOffset> _lastWorked = [];
     private IReadOnlyList<ulong> _voters = [];
-    private DateTimeOffset? _withoutSpareSince;
+
+    private DateTimeOffset? _fewVotersSince;
     private DateTimeOffset? _firstPlanned;
     private Resource? _schedule;
 
@@ -40,16 +42,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             _voters = leader.Node.Consensus!.Node.Members.Voters;
         }
 
-        if (
-            (
-                FindFailedStart()
-                ?? FindFalseHealth()
-                ?? FindRepeatedToken()
-                ?? ObserveSchedule()
-                ?? (hosts.Storage.Violations is [var violation, ..] ? violation : null)
-            ) is
-            { } problem
-        )
+        string? problem = FindFailedStart() ?? FindFalseHealth() ?? FindRepeatedToken() ?? ObserveSchedule() ?? FindStorageViolation();
+        if (problem is not null)
         {
             throw new BrokenRuleException(problem);
         }
@@ -88,6 +82,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"the start of {failed.Name} has thrown: {failed.Started.Exception}"
             : null;
 
+    private string? FindStorageViolation() => hosts.Storage.Violations is [var first, ..] ? first : null;
+
     private string? FindRepeatedToken() =>
         hosts.Application.Terms.Distinct().Count() < hosts.Application.Terms.Count
             ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
@@ -95,19 +91,24 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
     private string? FindFalseHealth()
     {
-        int working = hosts.Machines.Count(m =>
-            m.Responds && !m.IsIsolated && m.Node.Consensus is { } member && _voters.Contains(member.RaftId)
-        );
-        _withoutSpareSince = working - 1 > _voters.Count / 2 ? null : _withoutSpareSince ?? Now;
-        return
-            Now - _withoutSpareSince > DetectionTime
-            && hosts.Machines.FirstOrDefault(m =>
-                !m.IsOff && Now - m.Host.PausedUntil > DetectionTime && m.Health.Status == HealthStatus.Healthy
-            )
-                is { } wrong
-            ? $"{wrong.Name} says Healthy, but only {working} of {_voters.Count} managers work since {_withoutSpareSince:HH:mm:ss}"
+        foreach (SimulatedMachine machine in hosts.Machines)
+        {
+            if (machine.Responds && !machine.IsIsolated && machine.Node.Consensus is { } member)
+            {
+                _lastWorked[member.RaftId] = Now;
+            }
+        }
+
+        int working = _voters.Count(id => Now - _lastWorked.GetValueOrDefault(id, Now) <= DetectionTime);
+        _fewVotersSince = _voters.Count < 3 ? _fewVotersSince ?? Now : null;
+        bool lacksSpare = _voters.Count < 3 ? Now - _fewVotersSince > DetectionTime : working - 1 <= _voters.Count / 2;
+        return lacksSpare && FindHealthy() is { } wrong
+            ? $"{wrong.Name} says Healthy, but only {working} of {_voters.Count} managers work"
             : null;
     }
+
+    private SimulatedMachine? FindHealthy() =>
+        hosts.Machines.FirstOrDefault(m => !m.IsOff && Now - m.Host.PausedUntil > DetectionTime && m.Health.Status == HealthStatus.Healthy);
 
     private string? ObserveSchedule()
     {

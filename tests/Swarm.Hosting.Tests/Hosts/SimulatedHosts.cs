@@ -27,8 +27,8 @@ namespace Swarm.Hosting.Tests.Hosts;
 /// </summary>
 internal sealed class SimulatedHosts : IDisposable
 {
-    // The leader replaces a lost manager after five minutes.
-    private static readonly TimeSpan ReplacementTime = TimeSpan.FromMinutes(7);
+    // The time in which the cluster notices a lost machine, and has a leader again.
+    private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(25);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
@@ -40,6 +40,8 @@ internal sealed class SimulatedHosts : IDisposable
     private readonly List<string> _history = [];
     private readonly bool _keepsLogs;
     private readonly int _managers;
+    private readonly TimeSpan _tick;
+    private readonly TimeSpan _replacementDelay;
     private int _addresses;
 
     public SimulatedHosts(ulong seed, bool keepsLogs)
@@ -57,6 +59,10 @@ internal sealed class SimulatedHosts : IDisposable
         _network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(1, 5, 50));
         Machines = [.. Enumerable.Range(1, Pick(3, 3, 4, 5)).Select(static number => new SimulatedMachine(number))];
         _managers = Pick(3, Machines.Count == 5 ? 5 : 3);
+        _tick = TimeSpan.FromMilliseconds(Pick(100, 300, 500));
+
+        // With a short delay, managers are replaced during other faults.
+        _replacementDelay = TimeSpan.FromSeconds(Pick(20, 20, 30, 30, 45, 60, 60, 300));
         Authority = new SimulatedAuthority(Loop);
         _rules = new HostRules(this, _managers);
     }
@@ -150,7 +156,7 @@ internal sealed class SimulatedHosts : IDisposable
                 break;
             case HostFaultKind.ReturnLate:
                 TurnOff(machine);
-                RunFor(ReplacementTime);
+                RunFor(_replacementDelay + FailoverTime);
                 Start(machine);
                 break;
             case HostFaultKind.Heal:
@@ -251,6 +257,12 @@ internal sealed class SimulatedHosts : IDisposable
         {
             RunFor(fault.Length);
         }
+        else if (fault.Kind == HostFaultKind.CopyOtherDirectory)
+        {
+            // If the original loses its session at the same time, nobody can know which of the two is the copy.
+            TurnOff(machine);
+            RunFor(FailoverTime);
+        }
 
         StartWith(
             machine,
@@ -347,6 +359,7 @@ internal sealed class SimulatedHosts : IDisposable
         node.Services.AddSingleton(
             new ManagerConsensusOptions
             {
+                TickInterval = _tick,
                 Node = Pick(new RaftNodeOptions(), new RaftNodeOptions { SnapshotBytes = 32 * 1024, KeepBytes = 1024 }),
             }
         );
@@ -373,6 +386,7 @@ internal sealed class SimulatedHosts : IDisposable
                 MaxWritesInFlight = Pick(1, 32),
                 HeartbeatJitter = Pick(0, 0.1),
             },
+            ReplacementDelay = _replacementDelay,
             OrderCertificate = (_, _, host, time, cancellationToken) => Authority.OrderAsync(host, time, cancellationToken),
         };
 }

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Hosting.Tests.Life;
 
 namespace Swarm.Hosting.Tests.Hosts;
@@ -7,50 +6,11 @@ namespace Swarm.Hosting.Tests.Hosts;
 /// <summary>Runs complete host programs through faults. <c>eng/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
 public sealed class SimulatedHostsTests
 {
-    private const int AllSeeds = 60;
     private const ulong ThreeHosts = 5;
 
-    // The script sets this variable.
-    private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS");
-
     [Fact]
-    public void RandomFaults_DoNoLastingHarm()
-    {
-        ulong[] seeds = TestSeeds.Of(fast: 2, all: AllSeeds);
-        if (seeds is [ulong seed])
-        {
-            HostScenario scenario = Actions is null
-                ? new(seed)
-                : new(
-                    seed,
-                    [
-                        .. Actions
-                            .Split(',', StringSplitOptions.RemoveEmptyEntries)
-                            .Select(static a => int.Parse(a, CultureInfo.InvariantCulture)),
-                    ]
-                );
-            SimulatedResult result = scenario.Run(keepsLogs: true);
-
-            // The test runner hides the output of successful tests.
-            Console.WriteLine(result.History);
-            Assert.True(result.Error is null, result.Error);
-            return;
-        }
-
-        var reports = new List<string>();
-        var scenarios = new SimulatedScenarios(
-            seeds,
-            static seed => new HostScenario(seed),
-            TestSeeds.AreChosen ? Console.WriteLine : reports.Add
-        );
-        IReadOnlyCollection<ulong> failed = scenarios.Run();
-
-        Assert.True(failed.Count == 0, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
-        if (seeds.Length >= AllSeeds)
-        {
-            Assert.All(Enum.GetNames<HostFaultKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
-        }
-    }
+    public void RandomFaults_DoNoLastingHarm() =>
+        SimulatedScenarios.AssertPass<HostFaultKind>(fast: 2, all: 60, static seed => new HostScenario(seed));
 
     [Fact]
     public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()

@@ -57,6 +57,20 @@ public sealed class LeaseMachineTests
     }
 
     [Fact]
+    public void ProcessWasPaused_TheWorkHasItsUsualTimeToStop()
+    {
+        StartWork();
+        _now += TimeSpan.FromMinutes(1);
+        DateTimeOffset continued = _now;
+
+        IReadOnlyList<LeaseOutput> outputs = Step(new LeaseInput.Ticked());
+
+        Assert.Single(outputs.OfType<LeaseOutput.Stop>());
+        Assert.Empty(outputs.OfType<LeaseOutput.ReportOverdue>());
+        Assert.Equal(continued + Times.EndAfter - Times.StopAfter, RunWithoutResponses<LeaseOutput.ReportOverdue>());
+    }
+
+    [Fact]
     public void LateResponse_DoesNotStartWork()
     {
         Step(new LeaseInput.Ticked());

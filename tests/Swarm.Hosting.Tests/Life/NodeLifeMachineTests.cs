@@ -20,7 +20,7 @@ public sealed class NodeLifeMachineTests
     public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
     {
         List<NodeLifeOutput> outputs = [];
-        var manager = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, outputs);
+        var manager = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, requestsNewLog: false, outputs);
 
         manager.Advance(DateTimeOffset.UnixEpoch);
         manager.Process(new NodeLifeInput.NodeRejected(), DateTimeOffset.UnixEpoch);
@@ -171,7 +171,7 @@ public sealed class NodeLifeMachineTests
 
         Assert.Null(EndCall(UserCall.Pause, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.Manager, true), (_machine.State, _machine.CanEnter));
-        Step<NodeLifeOutput.LoadIdentity>(new NodeLifeInput.Enter(EntryKind.None, ForcesNewCluster: true));
+        Step<NodeLifeOutput.LoadIdentity>(new NodeLifeInput.Enter(EntryKind.None) { ForcesNewCluster = true });
     }
 
     [Fact]
@@ -252,9 +252,131 @@ public sealed class NodeLifeMachineTests
         Step<NodeLifeOutput.StartManager>(new NodeLifeInput.Ticked());
     }
 
-    private void EnterAsManager()
+    [Fact]
+    public void WithPeers_OneManagerSaysRemoved_AnotherAcceptsTheNode_NothingIsDeleted()
     {
-        _machine.Step(new NodeLifeInput.Enter(EntryKind.None), _now);
+        RunWithPeers();
+        Step<NodeLifeOutput.NodeRemoved>(new NodeLifeInput.NodeRejected());
+        _now += ManagerRoleMachine.RemovalWait / 2;
+
+        Assert.Empty(_machine.Step(new NodeLifeInput.SessionOpened(), _now));
+
+        Assert.Null(_machine.NextDue);
+        Assert.Equal(SwarmNodeState.Manager, _machine.State);
+    }
+
+    [Fact]
+    public void WithPeers_NoManagerAcceptsARemovedNode_JoinsAsANewNode()
+    {
+        RunWithPeers();
+        Step<NodeLifeOutput.NodeRemoved>(new NodeLifeInput.NodeRejected());
+        Assert.Equal(_now + ManagerRoleMachine.RemovalWait, _machine.NextDue);
+        _now += ManagerRoleMachine.RemovalWait;
+
+        Assert.Contains(new NodeLifeOutput.StopAgent(EndTasks: true), _machine.Step(new NodeLifeInput.Ticked(), _now));
+
+        Assert.Equal(new NodeLifeOutput.Close(DeletesState: true), StopParts());
+        Assert.Contains(new NodeLifeOutput.LoadIdentity(), _machine.Step(new NodeLifeInput.Closed(), _now));
+        Assert.Equal(EntryKind.Join, Step<NodeLifeOutput.CreateIdentity>(new NodeLifeInput.NoIdentity()).Kind);
+    }
+
+    [Fact]
+    public void WithPeers_RemovedAfterItsAddressHasChanged_StaysAway()
+    {
+        RunWithPeers();
+        _machine.Step(new NodeLifeInput.SessionOpened(), _now);
+        _machine.Step(new NodeLifeInput.AddressChanged(), _now);
+        Assert.Equal(new NodeLifeOutput.Close(DeletesState: false), StopParts());
+        _machine.Step(new NodeLifeInput.Closed(), _now);
+        _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
+        StartParts();
+
+        Step<NodeLifeOutput.NodeRemoved>(new NodeLifeInput.NodeRejected());
+
+        Assert.Null(_machine.NextDue);
+        Assert.Equal(SwarmNodeState.Removed, _machine.State);
+    }
+
+    [Fact]
+    public void AddressChanged_TheSecondEntryFails_TheNodeSaysSo()
+    {
+        RunWithPeers();
+        _machine.Step(new NodeLifeInput.AddressChanged(), _now);
+        StopParts();
+        _machine.Step(new NodeLifeInput.Closed(), _now);
+
+        _machine.Step(new NodeLifeInput.EntryFailed(Rejected), _now);
+
+        Assert.Same(Rejected, EndCall(UserCall.Enter, new NodeLifeInput.Closed()).Error);
+        Assert.Equal((SwarmNodePhase.Stopped, SwarmNodeState.Failed), (_machine.Phase, _machine.State));
+    }
+
+    [Fact]
+    public void CopyFound_TheUserCancelsTheStart_TheNodeDoesNotEnterAgain()
+    {
+        EnterAsManager(hasPeers: true);
+        _machine.Step(new NodeLifeInput.CopyFound(), _now);
+        _machine.Step(new NodeLifeInput.Cancel(UserCall.Enter), _now);
+        StartParts();
+        StopParts();
+
+        Assert.IsType<OperationCanceledException>(EndCall(UserCall.Enter, new NodeLifeInput.Closed()).Error);
+        Assert.True(_machine.CanEnter);
+    }
+
+    [Fact]
+    public void LogUnusable_RequestsTheDemotion_UntilALeaderAcceptsIt()
+    {
+        RunWithPeers();
+        _machine.Step(new NodeLifeInput.ManagerLogFailed(new LogCorruptedException("/raft/1.log", 0, "a record is damaged")), _now);
+        _machine.Step(new NodeLifeInput.ManagerStopped(), _now);
+        _now = _machine.NextDue!.Value;
+        Step<NodeLifeOutput.RequestNewLog>(new NodeLifeInput.Ticked());
+
+        Assert.Same(Rejected, Step<NodeLifeOutput.NewLogRejected>(new NodeLifeInput.NewLogRejected(Rejected)).Error);
+        _now = _machine.NextDue!.Value;
+        Step<NodeLifeOutput.RequestNewLog>(new NodeLifeInput.Ticked());
+
+        Assert.Null(_machine.NextDue);
+        Step<NodeLifeOutput.DeleteManagerData>(new NodeLifeInput.CertificateRenewed(NodeRole.Worker));
+    }
+
+    [Fact]
+    public void NewManager_TheOthersDoNotRespondInTime_TheStartSucceeds_AndTheManagerPartTriesAgain()
+    {
+        _machine.Step(new NodeLifeInput.Enter(EntryKind.Join) { WaitsForCluster = true }, _now);
+        _machine.Step(new NodeLifeInput.NoIdentity(), _now);
+        _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Manager), _now);
+        var late = new SwarmException(SwarmErrorCode.DeadlineExceeded, "the cluster has no leader");
+
+        Assert.Contains(new NodeLifeOutput.StartAgent(), _machine.Step(new NodeLifeInput.ManagerFailed(late, KnowsOthers: true), _now));
+
+        Assert.Null(EndCall(UserCall.Enter, new NodeLifeInput.AgentStarted()).Error);
+        _now = _machine.NextDue!.Value;
+        Step<NodeLifeOutput.StartManager>(new NodeLifeInput.Ticked());
+    }
+
+    private void RunWithPeers()
+    {
+        EnterAsManager(hasPeers: true);
+        StartParts();
+    }
+
+    private void StartParts()
+    {
+        _machine.Step(new NodeLifeInput.ManagerStarted(), _now);
+        _machine.Step(new NodeLifeInput.AgentStarted(), _now);
+    }
+
+    private NodeLifeOutput.Close StopParts()
+    {
+        Step<NodeLifeOutput.StopManager>(new NodeLifeInput.AgentStopped());
+        return Step<NodeLifeOutput.Close>(new NodeLifeInput.ManagerStopped());
+    }
+
+    private void EnterAsManager(bool hasPeers = false)
+    {
+        _machine.Step(new NodeLifeInput.Enter(EntryKind.None) { HasPeers = hasPeers, LeaderSelectsManagers = hasPeers }, _now);
         _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
     }
 

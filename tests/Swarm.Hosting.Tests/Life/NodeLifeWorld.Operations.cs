@@ -68,6 +68,7 @@ internal sealed partial class NodeLifeWorld
             case NodeLifeOutput.Close close:
                 Require(_agent == PartState.Off && _manager == PartState.Off && !_isDeleting && !_isClosing, "something is still running");
                 _isClosing = true;
+                _results.RemoveAll(static r => r is NodeLifeInput.CertificateRenewed);
                 (_certificate, _hasData) = close.DeletesState ? (null, false) : (_certificate, _hasData);
                 _results.Add(new NodeLifeInput.Closed());
                 break;
@@ -148,7 +149,7 @@ internal sealed partial class NodeLifeWorld
 
     private NodeLifeInput? EndManagerStart(bool fails)
     {
-        if (_isStartCancelled || fails)
+        if (_isStartCancelled || fails || (_isNewCluster && _role != NodeRole.Manager))
         {
             if (_isNewCluster)
             {

@@ -45,10 +45,16 @@ internal sealed partial class NodeLifeWorld(ulong seed)
     /// <summary>Does one random thing: an operation ends, time passes, the user calls, or the managers decide something.</summary>
     public void StepRandomly()
     {
-        switch (_random.Next(16))
+        switch (_random.Next(17))
         {
             case 0 or 1 when _machine.CanEnter:
-                Give(new NodeLifeInput.Enter((EntryKind)_random.Next(3)));
+                Give(
+                    new NodeLifeInput.Enter((EntryKind)_random.Next(3))
+                    {
+                        HasPeers = _random.Next(2) == 0,
+                        WaitsForCluster = _random.Next(2) == 0,
+                    }
+                );
                 break;
             case 2:
                 Give(new NodeLifeInput.Leave(Force: _random.Next(2) == 0));
@@ -79,6 +85,9 @@ internal sealed partial class NodeLifeWorld(ulong seed)
                 break;
             case 9 when _agent == PartState.On && _certificate != _role:
                 _results.Add(new NodeLifeInput.CertificateRenewed(_role));
+                break;
+            case 10 when _agent == PartState.On && !_isCancelled && !_isNewCluster:
+                Give(_random.Next(2) == 0 ? new NodeLifeInput.AddressChanged() : new NodeLifeInput.CopyFound());
                 break;
             default:
                 EndOperation();

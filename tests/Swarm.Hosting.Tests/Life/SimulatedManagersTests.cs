@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Api;
 
 namespace Swarm.Hosting.Tests.Life;
@@ -9,37 +8,9 @@ namespace Swarm.Hosting.Tests.Life;
 /// </summary>
 public sealed class SimulatedManagersTests
 {
-    private const int AllSeeds = 100;
-
-    // The script sets this variable.
-    private static readonly string? Actions = Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS");
-
     [Fact]
-    public void RandomScenarios_EndAsCommandedLast()
-    {
-        ulong[] seeds = TestSeeds.Of(fast: 8, all: AllSeeds);
-        if (seeds is [ulong first])
-        {
-            Replay(Actions is null ? new SimulatedScenario(first) : new SimulatedScenario(first, ParseActions(Actions)));
-            return;
-        }
-
-        var reports = new List<string>();
-        var scenarios = new SimulatedScenarios(
-            seeds,
-            static seed => new SimulatedScenario(seed),
-            TestSeeds.AreChosen ? Console.WriteLine : reports.Add
-        );
-        IReadOnlyCollection<ulong> failed = scenarios.Run();
-
-        Assert.True(failed.Count == 0, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
-
-        // If a kind of action never had an effect, the scenarios did not test it.
-        if (seeds.Length >= AllSeeds)
-        {
-            Assert.All(Enum.GetNames<SimulatedActionKind>(), kind => Assert.Contains(kind, scenarios.Effects.Keys));
-        }
-    }
+    public void RandomScenarios_EndAsCommandedLast() =>
+        SimulatedScenarios.AssertPass<SimulatedActionKind>(fast: 8, all: 100, static seed => new SimulatedScenario(seed));
 
     /// <summary>Each of these seeds found a fault.</summary>
     [Theory]
@@ -137,14 +108,4 @@ public sealed class SimulatedManagersTests
         Assert.True(time < TimeSpan.FromSeconds(30), $"The manager knows the new address after {time}.");
         cluster.Settle(TimeSpan.Zero);
     }
-
-    // Write to the console, because the test runner hides the output of successful tests.
-    private static void Replay(SimulatedScenario scenario)
-    {
-        SimulatedResult result = scenario.Run(keepsLogs: true);
-        Console.WriteLine(result.History);
-        Assert.True(result.Error is null, result.Error);
-    }
-
-    private static int[] ParseActions(string text) => [.. text.Split(',').Select(static a => int.Parse(a, CultureInfo.InvariantCulture))];
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Globalization;
 
 namespace Swarm.Hosting.Tests.Life;
 
@@ -21,12 +22,50 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     private int _started;
     private int _ended;
 
-    /// <summary>Gets how often each kind of action had an effect. Read it after <see cref="Run"/>.</summary>
-    public IReadOnlyDictionary<string, int> Effects => _effects;
+    /// <summary>Runs the seeds of a test, and fails if one of them fails. A single seed prints everything that happens.</summary>
+    /// <typeparam name="TKind">The kinds of actions. If all seeds run, each kind must have an effect. Otherwise it was not tested.</typeparam>
+    /// <param name="fast">The number of seeds in the fast level.</param>
+    /// <param name="all">The number of seeds in the long level.</param>
+    /// <param name="create">Creates the scenario of a seed.</param>
+    public static void AssertPass<TKind>(int fast, int all, Func<ulong, Scenario> create)
+        where TKind : struct, Enum
+    {
+        ulong[] seeds = TestSeeds.Of(fast, all);
+        if (seeds is [ulong seed])
+        {
+            Replay(create(seed));
+            return;
+        }
 
-    /// <summary>Runs all seeds.</summary>
-    /// <returns>The seeds that failed.</returns>
-    public IReadOnlyCollection<ulong> Run()
+        var reports = new List<string>();
+        var scenarios = new SimulatedScenarios(seeds, create, TestSeeds.AreChosen ? Console.WriteLine : reports.Add);
+        ConcurrentQueue<ulong> failed = scenarios.Run();
+
+        Assert.True(failed.IsEmpty, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
+        if (seeds.Length >= all)
+        {
+            Assert.All(Enum.GetNames<TKind>(), kind => Assert.Contains(kind, scenarios._effects.Keys));
+        }
+    }
+
+    private static void Replay(Scenario scenario)
+    {
+        // eng/simulate.sh sets this variable.
+        if (Environment.GetEnvironmentVariable("SWARM_SIM_ACTIONS") is { } actions)
+        {
+            string[] indexes = actions.Split(',', StringSplitOptions.RemoveEmptyEntries);
+            scenario = scenario with { Kept = [.. indexes.Select(static index => int.Parse(index, CultureInfo.InvariantCulture))] };
+        }
+
+        SimulatedResult result = scenario.Run(keepsLogs: true);
+
+        // The test runner hides the output of successful tests.
+        Console.WriteLine(result.History);
+        Assert.True(result.Error is null, result.Error);
+    }
+
+    // Returns the seeds that failed.
+    private ConcurrentQueue<ulong> Run()
     {
         _time.Start();
 

@@ -27,8 +27,8 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
             Task start = first.StartAsync(TestContext.Current.CancellationToken);
             await _kit.WaitUntilAsync("a has added b", () => ManagerKit.MemberOf(first, a) is not null);
             ulong member = ManagerKit.MemberOf(first, a)!.RaftId;
-            SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => start);
-            Assert.Equal(SwarmErrorCode.DeadlineExceeded, e.Code);
+            await start;
+            Assert.Contains("did not accept this manager", first.Status.ManagerProblem, StringComparison.Ordinal);
             await first.DisposeAsync();
             placeB.Transport = static transport => transport;
 

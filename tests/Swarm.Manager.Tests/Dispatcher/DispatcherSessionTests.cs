@@ -40,6 +40,25 @@ public sealed class DispatcherSessionTests
     }
 
     [Fact]
+    public void SetManagers_WithoutALeader_AMissingManagerStaysMissing()
+    {
+        _h.Lead();
+        _h.Core.SetManagers([CreatePeer(ManagerStatusList.MissingWeight)], isFromLeader: true);
+
+        _h.Core.SetManagers([CreatePeer(10)]);
+
+        _h.OpenSession("n1");
+        Assert.Equal(ManagerStatusList.MissingWeight, Assert.Single(_h.Sessions[0].Message.Managers).Weight);
+
+        static WeightedPeer CreatePeer(int weight) =>
+            new()
+            {
+                Peer = new Peer { NodeId = "m2", Addr = "10.0.0.2:4242" },
+                Weight = weight,
+            };
+    }
+
+    [Fact]
     public void OpenSession_NodeWritten_SendsTheNewNodeToo()
     {
         _h.Lead();

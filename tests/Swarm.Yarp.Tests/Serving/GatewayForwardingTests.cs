@@ -172,6 +172,82 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         Assert.Contains("Content-Type: text/event-stream", await SendAsync("/", Host, isHttps: true));
     }
 
+    [Fact]
+    public async Task Response_SilentForLongerThanTheLabelAllows_Gets504_AndIsCounted()
+    {
+        using var requests = new MetricRecorder("swarm.gateway.request.duration");
+        SwarmEndpoint task = await _gateway.AddServerAsync(static http => new TaskCompletionSource().Task.WaitAsync(http.RequestAborted));
+        _gateway.Cluster.Put("silent", [(GatewayLabels.Path, "/api"), (GatewayLabels.Timeout, "1s")], task);
+        _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+
+        Assert.StartsWith("HTTP/1.1 504", (await SendAsync("/api", "any.example"))[0], StringComparison.Ordinal);
+        await Eventually.TrueAsync("the request is counted", () =>
+            Task.FromResult(requests.Read(("service", "silent"), ("status", "504")).Count == 1)
+        );
+    }
+
+    [Fact]
+    public async Task Upload_RejectedBeforeItsEnd_TheClientGetsTheResponseOfTheTask()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        await StartAsync(new SwarmEndpoint("task", "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port));
+        using var body = new ByteArrayContent(new byte[32 * 1024 * 1024]);
+
+        Task<HttpResponseMessage> upload = _gateway.Http.PostAsync(Url, body);
+        using (Socket task = await listener.AcceptSocketAsync())
+        {
+            await task.ReceiveAsync(new byte[1024]);
+            await task.SendAsync("HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray());
+        }
+
+        using HttpResponseMessage response = await upload;
+        Assert.Equal(HttpStatusCode.RequestEntityTooLarge, response.StatusCode);
+    }
+
+    [Fact]
+    public async Task StickyCookie_OverHttps_IsProtected()
+    {
+        _gateway.Cluster.Put(
+            "shop",
+            [(GatewayLabels.Host, Host), (GatewayLabels.Sticky, "true")],
+            await _gateway.AddServerAsync(EchoAsync)
+        );
+        _thumbprint = _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+
+        string cookie = Assert.Single(await SendAsync("/", Host, isHttps: true), static line =>
+            line.StartsWith("Set-Cookie", StringComparison.Ordinal)
+        );
+
+        Assert.EndsWith("; secure; samesite=lax; httponly", cookie, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SilentConnections_OfOneAddress_EndItsOldestOnes_AndOtherClientsAreServed()
+    {
+        const int Limit = 4;
+        await using var gateway = new HttpsGateway(static options => options.MaxConnections = Limit);
+        gateway.SendHost(Host);
+        await gateway.StartAsync();
+        Socket[] silent = [.. Enumerable.Range(0, 5 * Limit).Select(static _ => new Socket(SocketType.Stream, ProtocolType.Tcp))];
+        foreach (Socket socket in silent)
+        {
+            await socket.ConnectAsync(IPAddress.Loopback, gateway.HttpPort);
+        }
+
+        await Eventually.TrueAsync("the gateway has closed the excess", () =>
+            Task.FromResult(silent.Count(static s => !s.Poll(0, SelectMode.SelectRead)) <= Limit)
+        );
+
+        using HttpClient other = gateway.CreateClient();
+        using HttpResponseMessage response = await other.GetAsync(Url);
+        Assert.Equal(HttpStatusCode.NotFound, response.StatusCode);
+        Assert.Contains(gateway.Log.Warnings, static line => line.Contains("127.0.0.1", StringComparison.Ordinal));
+        Array.ForEach(silent, static socket => socket.Dispose());
+    }
+
     private async Task StartAsync(params (string, string)[] labels)
     {
         _gateway.Cluster.Put("shop", labels, await _gateway.AddServerAsync(EchoAsync));

@@ -52,7 +52,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         }
 
         IReadOnlyList<string> remaining = options.Prune ? await client.PruneStackAsync(stack, this, cancellationToken) : [];
-        return new StackDeployment(_changes, handles, images.Warnings, remaining);
+        IEnumerable<string> labelWarnings = services.Select(GatewayLabels.FindWarning).OfType<string>().Select(static w => w + ".");
+        return new StackDeployment(_changes, handles, [.. images.Warnings, .. labelWarnings], remaining);
     }
 
     public void Report(StackChange value)

@@ -178,12 +178,13 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : Lowered(logLevel), eventId, state, exception, formatter);
 
-        // The caller has ended its call or its connection. It receives the error itself.
+        // The caller has ended its call or its connection. It receives the error itself. Kestrel has no type for the reset of one call.
         private static bool IsCancellation(Exception? error) =>
             error
                 is OperationCanceledException
                     or ConnectionResetException
-                    or IOException { InnerException: null or OperationCanceledException };
+                    or IOException { InnerException: OperationCanceledException }
+                    or IOException { Message: "The client reset the request stream." };
 
         private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
     }

@@ -62,13 +62,15 @@ internal static class ClientRecords
         }
 
         // The clock can be ahead. So an expired client stays until its name or its place is needed.
-        IEnumerable<Resource> obstacles =
-            tx.ResourcesByKind(Kind).Count() >= maxClients ? tx.ResourcesByKind(Kind)
-            : Find(tx, client.Name) is { } named ? [named]
-            : [];
-        foreach (Resource expired in obstacles.Where(r => Read(r).ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset()).ToList())
+        string? named = Find(tx, client.Name)?.Id;
+        bool isFull = tx.ResourcesByKind(Kind).Count() >= maxClients;
+        foreach (Resource other in tx.ResourcesByKind(Kind).ToList())
         {
-            tx.Remove<Resource>(expired.Id);
+            ClientInfo info = Read(other);
+            if ((isFull || other.Id == named) && info.ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset())
+            {
+                tx.Remove<Resource>(other.Id);
+            }
         }
 
         Resource? stored = Find(tx, client.Name);

@@ -17,6 +17,7 @@ internal sealed class ManagerKeeper : IStartable
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="wanted">The number of managers.</param>
+    /// <param name="replacementDelay">The time before a manager that is not reachable is replaced.</param>
     /// <param name="nodeId">The node of this manager.</param>
     /// <param name="writer">The writer of the store.</param>
     /// <param name="statuses">The managers and their status.</param>
@@ -25,6 +26,7 @@ internal sealed class ManagerKeeper : IStartable
     /// <param name="logger">Receives each change with its reason.</param>
     public ManagerKeeper(
         int wanted,
+        TimeSpan replacementDelay,
         string nodeId,
         StoreWriter writer,
         ManagerStatusList statuses,
@@ -34,7 +36,7 @@ internal sealed class ManagerKeeper : IStartable
     )
     {
         (_statuses, _issuer, _logger) = (statuses, issuer, logger);
-        _core = new ManagerKeeperCore(wanted, nodeId);
+        _core = new ManagerKeeperCore(wanted, nodeId) { ReplacementDelay = replacementDelay };
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
     }
 

@@ -55,6 +55,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     // Null unless this manager is the leader.
     private ManagerCandidates? _candidates;
 
+    /// <summary>Gets the time before a manager that is not reachable is replaced.</summary>
+    public TimeSpan ReplacementDelay { get; init; } = ChangeDelay;
+
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
 
     public DateTimeOffset? NextTimer { get; private set; }
@@ -217,7 +220,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : candidates.FindSuccessor(node);
         bool IsLost(Node node) =>
             FindSuccessor(node) is not null
-            || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ChangeDelay);
+            || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ReplacementDelay);
 
         Node[] joining = Array.FindAll(managers, n => FindMember(n) is not { IsLearner: false });
         if (joining.Length > 0)
@@ -245,7 +248,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
         if (lost.Length > 1 || (lost.Length == 1 && (available > 0 || managers.Length > wanted || managers.Length % 2 == 0)))
         {
-            return new(ManagerChangeKind.Demote, lost[0], $"it was not reachable for {GoDuration.Format(ChangeDelay)}");
+            return new(ManagerChangeKind.Demote, lost[0], $"it was not reachable for {GoDuration.Format(ReplacementDelay)}");
         }
 
         int possible = Math.Min(wanted, managers.Length + available);

@@ -103,14 +103,14 @@ internal sealed class TaskAllocator : IController
             }
             else
             {
-                LoadTask(task, context.Now);
+                LoadTask(task, context.Time);
             }
         });
         foreach (ClusterTask task in later)
         {
             try
             {
-                LoadTask(task, context.Now);
+                LoadTask(task, context.Time);
             }
             catch (Exception e) when (context.TrySkip(task, e))
             {
@@ -228,29 +228,34 @@ internal sealed class TaskAllocator : IController
     private void SetCreatedAt(IStoreObject o) =>
         _networks.CreatedAt = _ports.CreatedAt = o.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
 
-    private void LoadTask(ClusterTask task, DateTimeOffset now)
+    private void LoadTask(ClusterTask task, ControllerTime time)
     {
+        DateTimeOffset rejectedAt = time.GetStart(task.StatusAt());
         if (task.Networks.Count > 0)
         {
             SetCreatedAt(task);
             _networks.RememberTask(task);
-            if (task.IsRejectedByManager() && GetStopTime(task) > now)
+            if (task.IsRejectedByManager() && rejectedAt.After(_stopTimeout) > time.Now)
             {
                 _networks.SetTask(task.Id, task);
             }
         }
 
-        TaskChanged(null, task);
+        TaskChanged(null, task, rejectedAt);
     }
 
-    private void TaskChanged(ClusterTask? before, ClusterTask? task)
+    private void TaskChanged(ClusterTask? before, ClusterTask? task, DateTimeOffset? rejectedAt = null)
     {
         string id = (task ?? before)!.Id;
         if (before is { Networks.Count: > 0 } || task is { Networks.Count: > 0 })
         {
             // The enforcer rejects a task before its agent can stop it. The agent does not report the end of a rejected task.
             bool isStopping = task is not null && task.IsRejectedByManager() && _networks.HasTask(id);
-            _stopping.Set(id, isStopping ? GetStopTime(task!) : null);
+            if (!isStopping || before?.IsRejectedByManager() != true)
+            {
+                _stopping.Set(id, isStopping ? (rejectedAt ?? task!.StatusAt()).After(_stopTimeout) : null);
+            }
+
             _networks.SetTask(id, isStopping || (task?.HoldsResources() ?? false) ? task : null);
         }
 
@@ -266,8 +271,6 @@ internal sealed class TaskAllocator : IController
             _waiting.Set(new NumberOwner(ObjectKind.Task, id), null);
         }
     }
-
-    private DateTimeOffset GetStopTime(ClusterTask task) => task.StatusAt().After(_stopTimeout);
 
     private void NodeChanged(Node? before, Node? node)
     {

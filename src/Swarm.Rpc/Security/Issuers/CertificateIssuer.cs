@@ -106,6 +106,9 @@ public abstract class CertificateIssuer
     /// <summary>Creates the secret of a join token.</summary>
     /// <returns><see cref="JoinToken.SecretBytes"/> random bytes.</returns>
     internal abstract byte[] CreateTokenSecret();
+
+    /// <summary>Derives a key of 32 bytes from a secret that a person has chosen. Each guess of the secret is expensive.</summary>
+    internal abstract byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose);
 }
 
 /// <summary>The subject and the validity of a certificate, for any role.</summary>

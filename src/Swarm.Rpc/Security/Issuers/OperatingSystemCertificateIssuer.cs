@@ -148,6 +148,9 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
+    internal override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
+        Rfc2898DeriveBytes.Pbkdf2(secret, purpose, iterations: 100_000, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
+
     internal override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
     internal override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
@@ -144,6 +145,9 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         ArgumentNullException.ThrowIfNull(authority);
         return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "certificate of the authority")[0]);
     }
+
+    internal override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
+        HMACSHA256.HashData(purpose, Encoding.UTF8.GetBytes(secret));
 
     internal override byte[] CreateTokenSecret()
     {

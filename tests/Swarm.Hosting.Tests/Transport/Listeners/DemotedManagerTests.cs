@@ -14,15 +14,17 @@ public sealed class DemotedManagerTests
         "192.0.2.7:1"
     );
 
-    private readonly CallerAuthorizer _authorizer = new(
-        new RpcServerOptions { IsWorker = static id => id == "demoted" },
-        new NodeCredentialsSource(
-            ClusterCa
-                .Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow)
-                .IssueCredentials("leader", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UtcNow)
-        ),
-        TimeProvider.System
-    );
+    private readonly HashSet<string> _workers = ["demoted"];
+    private readonly CallerAuthorizer _authorizer;
+
+    public DemotedManagerTests()
+    {
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        NodeCredentials leader = ClusterCa
+            .Create(OperatingSystemCertificateIssuer.Instance, now)
+            .IssueCredentials("leader", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), now);
+        _authorizer = new(new RpcServerOptions { IsWorker = _workers.Contains }, new NodeCredentialsSource(leader), TimeProvider.System);
+    }
 
     [Theory]
     [InlineData("/docker.swarmkit.v1.Control/ListClusters")]
@@ -37,4 +39,18 @@ public sealed class DemotedManagerTests
     [Fact]
     public void Session_IsThatOfAWorker() =>
         Assert.Equal(CallerRole.Worker, _authorizer.AuthorizeCall(Demoted, "/docker.swarmkit.v1.Dispatcher/Session", []).Role);
+
+    [Theory]
+    [InlineData("/docker.swarmkit.v1.Watch/Watch", true)]
+    [InlineData("/docker.swarmkit.v1.Dispatcher/Session", false)]
+    public void StreamFromBeforeTheDemotion_EndsIfItIsOnlyForManagers(string method, bool ends)
+    {
+        _workers.Clear();
+        string[] managers = _authorizer.FindRequiredManagers(_authorizer.AuthorizeCall(Demoted, method, []), method);
+        _authorizer.RequireManagers(managers);
+
+        _workers.Add("demoted");
+
+        Assert.Equal(ends, Record.Exception(() => _authorizer.RequireManagers(managers)) is RpcException);
+    }
 }

@@ -272,6 +272,29 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Addresses_OfATaskThatWasRejectedWhileTheClockWasAhead_AreFreeAfterTheUsualTime()
+    {
+        _world.AddNodes(2);
+        _world.SetLabel("n1", "color", "red");
+        _world.SetLabel("n2", "color", "red");
+        string small = _world.CreateSmallNetwork("small", 29);
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2, s =>
+            {
+                s.Join(small);
+                s.Constrain("node.labels.color==red");
+            }));
+        _world.Advance(1);
+        _world.SetLabel("n1", "color", "blue");
+        _world.Advance(1);
+
+        await using World corrected = World.Continue(_world.View, _world.Time.GetUtcNow().AddDays(-100));
+        corrected.Advance(30);
+        Assert.Single(corrected.Running(web));
+        corrected.Advance(50);
+        Assert.Equal(2, corrected.Running(web).Count);
+    }
+
+    [Fact]
     public void Addresses_OfATaskOnALostNode_StayReservedUntilTheTaskIsOrphaned()
     {
         _world.AddNodes(2);
