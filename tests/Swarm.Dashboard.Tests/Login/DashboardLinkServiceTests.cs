@@ -33,10 +33,38 @@ public sealed class DashboardLinkServiceTests
         Assert.Equal(SwarmErrorCode.PermissionDenied, error.Code);
     }
 
+    [Fact]
+    public void Link_TheClockIsSetBack_ExpiresAfterItsUsualTime()
+    {
+        var time = new WrongClock();
+        var links = new SwarmDashboardLinks(new Uri("https://swarm.example/"), time);
+        DashboardLink link = links.Create(new LinkPermissions(false, ""));
+
+        time.Offset = TimeSpan.FromDays(-365);
+        time.Advance(TimeSpan.FromHours(1));
+
+        Assert.Null(links.Use(link.Address.Fragment[1..]));
+    }
+
     private async Task<CreateDashboardLinkResponse> CreateAsync(CallerRole role, bool isReadOnly)
     {
         var call = new TestCallContext(TestContext.Current.CancellationToken);
         call.SetCaller(new CallerIdentity(role, "caller"));
         return await new DashboardLinkService(_links).Create(new CreateDashboardLinkRequest { ReadOnly = isReadOnly }, call);
+    }
+
+    private sealed class WrongClock : TimeProvider
+    {
+        private TimeSpan _elapsed;
+
+        public TimeSpan Offset { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _elapsed.Ticks;
+
+        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddYears(50) + _elapsed + Offset;
+
+        public void Advance(TimeSpan time) => _elapsed += time;
     }
 }

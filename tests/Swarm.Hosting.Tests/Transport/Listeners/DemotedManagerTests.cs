@@ -14,7 +14,6 @@ public sealed class DemotedManagerTests
         "192.0.2.7:1"
     );
 
-    private readonly HashSet<string> _workers = ["demoted"];
     private readonly CallerAuthorizer _authorizer;
 
     public DemotedManagerTests()
@@ -23,7 +22,11 @@ public sealed class DemotedManagerTests
         NodeCredentials leader = ClusterCa
             .Create(OperatingSystemCertificateIssuer.Instance, now)
             .IssueCredentials("leader", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), now);
-        _authorizer = new(new RpcServerOptions { IsWorker = _workers.Contains }, new NodeCredentialsSource(leader), TimeProvider.System);
+        _authorizer = new(
+            new RpcServerOptions { IsWorker = static id => id == "demoted" },
+            new NodeCredentialsSource(leader),
+            TimeProvider.System
+        );
     }
 
     [Theory]
@@ -43,14 +46,32 @@ public sealed class DemotedManagerTests
     [Theory]
     [InlineData("/docker.swarmkit.v1.Watch/Watch", true)]
     [InlineData("/docker.swarmkit.v1.Dispatcher/Session", false)]
-    public void StreamFromBeforeTheDemotion_EndsIfItIsOnlyForManagers(string method, bool ends)
+    public async Task StreamFromBeforeTheDemotion_EndsIfItIsOnlyForManagers(string name, bool ends)
     {
-        _workers.Clear();
-        string[] managers = _authorizer.FindRequiredManagers(_authorizer.AuthorizeCall(Demoted, method, []), method);
-        _authorizer.RequireManagers(managers);
+        var cluster = new TestCluster();
+        var demoted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Method<byte[], byte[]> method = TestCluster.MethodOf(name);
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, async (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> responses, ServerCallContext _) =>
+            {
+                await responses.WriteAsync([1]);
+                await demoted.Task;
+                await responses.WriteAsync([2]);
+            })
+            .Build();
+        await using RpcServer server = await cluster.ServeAsync(options =>
+        {
+            options.RemoteServices = [service];
+            options.IsWorker = _ => demoted.Task.IsCompleted;
+        });
+        var manager = new NodeCredentialsSource(cluster.Issue("manager2", NodeRole.Manager));
+        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(manager));
+        using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
+        Assert.True(await call.ResponseStream.MoveNext());
 
-        _workers.Add("demoted");
+        demoted.SetResult();
 
-        Assert.Equal(ends, Record.Exception(() => _authorizer.RequireManagers(managers)) is RpcException);
+        Assert.Equal(ends, await Record.ExceptionAsync(() => call.ResponseStream.MoveNext()) is RpcException);
     }
 }

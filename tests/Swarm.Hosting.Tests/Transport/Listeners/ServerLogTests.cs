@@ -51,6 +51,38 @@ public sealed class ServerLogTests
         Assert.Empty(log.Categories);
     }
 
+    [Fact]
+    public async Task Call_CancelledWhileTheServiceReads_LeavesNoLine()
+    {
+        Method<byte[], byte[]> method = TestCluster.MethodOf("/docker.swarmkit.v1.Dispatcher/Heartbeat");
+        var reading = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
+            {
+                Task read = requests.MoveNext(CancellationToken.None);
+                reading.SetResult(read);
+                return read;
+            })
+            .Build();
+        using var log = new CategoryLog();
+        using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Warning).AddProvider(log));
+        await using (RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [service], loggers: loggers))
+        {
+            var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
+            await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
+            Task read;
+            using (connection.Invoker.AsyncDuplexStreamingCall(method, null, default))
+            {
+                read = await reading.Task.WaitAsync(TestLimits.Hang);
+            }
+
+            await Task.WhenAny(read).WaitAsync(TestLimits.Hang);
+        }
+
+        Assert.Empty(log.Categories);
+    }
+
     // Makes a successful and a rejected call. Returns the categories of all log lines, or another list of the log.
     private async Task<IReadOnlyCollection<string>> CategoriesAsync(LogLevel min, Func<CategoryLog, ConcurrentQueue<string>>? select = null)
     {

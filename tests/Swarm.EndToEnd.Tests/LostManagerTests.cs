@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using Swarm.EndToEnd.Testing;
+
+namespace Swarm.EndToEnd.Tests;
+
+/// <summary>The first of three managers loses its state directory, or is silent.</summary>
+public sealed class LostManagerTests
+{
+    [Fact]
+    public async Task FirstManager_StartsWithoutItsDirectory_AcceptsNoRequests_AndSaysWhatToDo()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        await AddManagersAsync(cluster);
+        await cluster.ManagerProcess.KillAsync();
+        Directory.Delete(cluster.StateOf("node-1"), recursive: true);
+
+        cluster.StartManager();
+
+        await cluster.WaitUntilAsync("it rejects requests", async () =>
+            (await cluster.CtlAsync("service", "ls")).Error.Contains("start it with --join-addr", StringComparison.Ordinal)
+        );
+    }
+
+    // A busy machine is silent for a second or two. A slow machine makes this election only later.
+    [Fact]
+    public async Task Leader_IsSilent_TheOthersWaitAtLeastThreeSeconds()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0);
+        NodeProcess[] others = await AddManagersAsync(cluster);
+        var silence = Stopwatch.StartNew();
+
+        cluster.ManagerProcess.Pause();
+
+        await cluster.WaitUntilAsync("another manager leads", () =>
+            Task.FromResult(others.Any(static n => n.Output.Contains("started leading", StringComparison.Ordinal)))
+        );
+        cluster.ManagerProcess.Resume();
+
+        // The last heartbeat can be one tick older than the pause.
+        Assert.True(silence.Elapsed > TimeSpan.FromSeconds(2.4), $"The election began after {silence.Elapsed}.");
+    }
+
+    private static async Task<NodeProcess[]> AddManagersAsync(TestCluster cluster)
+    {
+        NodeProcess[] started = [Start("node-2"), Start("node-3")];
+        await cluster.WaitUntilAsync("three managers can vote", async () =>
+            (await cluster.CtlAsync("node", "ls")).Rows.Count(r => r.Contains("REACHABLE")) == 3
+        );
+        return started;
+
+        NodeProcess Start(string name)
+        {
+            string[] listen =
+            [
+                "--listen-remote-api",
+                $"127.0.0.1:{TestCluster.FreePort()}",
+                "--listen-control-api",
+                Path.Combine(cluster.Directory, name + ".sock"),
+            ];
+            return cluster.Start(name, [.. listen, "--join-addr", cluster.Address, "--join-token", cluster.ManagerToken]);
+        }
+    }
+}
