@@ -97,6 +97,8 @@ public sealed partial class AlertTests
         "swarm_node_certificate_remaining_seconds{swarm_node_id='n', swarm_node_name='node-1'}: 1000000x2000",
         "swarm_node_certificate_renewals_total{swarm_node_id='n', outcome='failed'}: 1+1x2000"
     )]
+    [InlineData("SwarmHostCertificateExpires", "swarm_cluster_host_certificate_remaining_seconds{host='shop.example'}: 86400x2000")]
+    [InlineData("SwarmScheduleProblem", "swarm_cluster_problems{problem='schedule', service='backup'}: 1x2000")]
     [InlineData("SwarmLeaderChangesOften", "swarm_raft_elections_total{instance='a'}: 1+1x2000")]
     [InlineData("SwarmNodeProblem", "swarm_cluster_problems{problem='node-problem', node='node-1'}: 1x2000")]
     [InlineData("SwarmNodeNotReady", "swarm_node_ready{swarm_node_name='node-1'}: 0x2000")]

@@ -177,7 +177,15 @@ internal sealed class NodeLife : IDisposable
             (_telemetry.Phase, _telemetry.State) = (_machine.Phase, _machine.State);
             foreach (NodeLifeOutput output in outputs)
             {
-                Execute(output);
+                try
+                {
+                    Execute(output);
+                }
+                catch (Exception e)
+                {
+                    // Otherwise the start and the stop of the node would wait forever.
+                    _inputs.Enqueue(new NodeLifeInput.Faulted(e));
+                }
             }
         }
 

@@ -100,6 +100,9 @@ internal abstract record NodeLifeInput
     /// <summary>The machine no longer has the address that the node has selected, and has another one.</summary>
     internal sealed record AddressChanged : NodeLifeInput;
 
+    /// <summary>An output has thrown an unexpected error.</summary>
+    internal sealed record Faulted(Exception Error) : NodeLifeInput;
+
     /// <summary>The demotion was rejected.</summary>
     internal sealed record DemotionFailed(Exception Error) : NodeLifeInput;
 

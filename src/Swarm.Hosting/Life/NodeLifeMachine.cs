@@ -131,6 +131,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 _outputs.Add(new NodeLifeOutput.Interrupted("this machine has another address. The node starts its parts again"));
                 _ending = End(null) with { EntersAgain = true };
                 break;
+            case NodeLifeInput.Faulted faulted when _manager is not null && _ending is null:
+                End(faulted.Error);
+                _outputs.Add(new NodeLifeOutput.Interrupted(faulted.Error.Message));
+                break;
             case NodeLifeInput.SessionOpened:
                 _hadSession = true;
                 _manager?.Process(input, now);

@@ -64,15 +64,21 @@ internal sealed class TestNodeProgram : IAsyncDisposable
     {
         try
         {
-            foreach (IHostedService service in _services.GetServices<IHostedService>())
-            {
-                await service.StartAsync(CancellationToken.None);
-            }
+            await StartServicesAsync();
         }
         catch
         {
             await _services.DisposeAsync();
             throw;
+        }
+    }
+
+    /// <summary>Starts the program, and releases nothing after an error. The release would leave the thread of a simulation.</summary>
+    public async Task StartServicesAsync()
+    {
+        foreach (IHostedService service in _services.GetServices<IHostedService>())
+        {
+            await service.StartAsync(CancellationToken.None);
         }
 
         _lifetime.NotifyStarted();

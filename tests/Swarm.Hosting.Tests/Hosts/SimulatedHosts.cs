@@ -337,7 +337,7 @@ internal sealed class SimulatedHosts : IDisposable
         machine.Program = new TestNodeProgram(new SwarmNodeOptions { Hostname = machine.Name }, dependencies, node =>
             Configure(node, machine)
         );
-        machine.Started = host.Create("start").RunAsync(machine.Program.StartAsync);
+        machine.Started = host.Create("start").RunAsync(machine.Program.StartServicesAsync);
     }
 
     private void Configure(ISwarmBuilder node, SimulatedMachine machine)

@@ -3,6 +3,9 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Server;
+using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 
@@ -56,4 +59,25 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
 
             Assert.Equal(2, requests);
         });
+
+    [Fact]
+    public Task FirstStart_TheTransportThrows_EndsWithItsError() =>
+        _kit.RunAsync(async () =>
+        {
+            ManagerPlace place = _kit.Place("a");
+            place.Transport = static transport => new BrokenTransport(transport);
+
+            await Assert.ThrowsAsync<InvalidOperationException>(() => _kit.StartAsync(place));
+        });
+
+    private sealed class BrokenTransport(INodeTransport inner) : INodeTransport
+    {
+        public IRpcConnector CreateConnector(RpcTrust trust) => throw new InvalidOperationException("no TLS");
+
+        public Task<IAsyncDisposable> ServeAsync(
+            RpcServerOptions options,
+            NodeCredentialsSource credentials,
+            CancellationToken cancellationToken
+        ) => inner.ServeAsync(options, credentials, cancellationToken);
+    }
 }

@@ -51,6 +51,22 @@ public sealed class HostKeeperTests
         }
     }
 
+    [Fact]
+    public async Task Renew_CertificateIsStillValid_OrdersANewOneNow()
+    {
+        using ControlHarness harness = await StartAsync();
+        DateTimeOffset now = harness.Time.GetUtcNow();
+        (string old, string issued) = (TestCertificates.Create(Host, now.AddDays(-1)), TestCertificates.Create(Host, now.AddHours(-1)));
+        await harness.Writer.SubmitAsync("test", tx => HostSecrets.Put(tx, Name, old, AcmeSettings.LetsEncrypt));
+        Task<AcmeResult> result = Task.FromResult(new AcmeResult(issued));
+        await LeadAsync(harness, result, () => Find(harness)?.NextAttemptAt.ToTime() > now.AddDays(1));
+
+        await new GatewayService(harness.Writer).Renew(new RenewHostRequest { Host = Host }, new TestCallContext(default));
+
+        await LeadAsync(harness, result, () => harness.State.GetByName<Secret>(Name)!.Spec.Data.ToStringUtf8() == issued);
+        Assert.Equal(1, _orders);
+    }
+
     private static HostStatus? Find(ControlHarness harness) =>
         HostRecords.Read(harness.State.GetByName<Resource>(HostRecords.GetName(Host)));
 

@@ -19,7 +19,11 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
 
     private static readonly System.Net.IPNetwork IPNetworkOfProxies = System.Net.IPNetwork.Parse("127.0.0.0/8");
 
-    private readonly HttpsGateway _gateway = new(static options => options.TrustedProxies.Add(IPNetworkOfProxies));
+    private readonly HttpsGateway _gateway = new(static options =>
+    {
+        options.TrustedProxies.Add(IPNetworkOfProxies);
+        options.AccessLog = true;
+    });
     private string _thumbprint = "";
 
     public ValueTask DisposeAsync() => _gateway.DisposeAsync();
@@ -204,6 +208,22 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
 
         using HttpResponseMessage response = await upload;
         Assert.Equal(HttpStatusCode.RequestEntityTooLarge, response.StatusCode);
+    }
+
+    [Fact]
+    public async Task AccessLog_NamesTheClientAndTheService_WithoutTheQuery()
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+
+        await SendAsync("/api/a%1b?token=secret", "any.example", headers: "X-Forwarded-For: 203.0.113.7\r\n");
+
+        await Eventually.TrueAsync(() => _gateway.Log.Requests.Any(IsOfClient), () => string.Join('\n', _gateway.Log.Requests));
+        Assert.Matches(
+            @"^203\.0\.113\.7 GET http://any\.example/api/a%1B 200 \d+ ms, service shop$",
+            _gateway.Log.Requests.Single(IsOfClient)
+        );
+
+        static bool IsOfClient(string line) => line.StartsWith("203.", StringComparison.Ordinal);
     }
 
     [Fact]

@@ -4,26 +4,32 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Yarp.Tests.Support;
 
-/// <summary>Records the warnings of this package. Thread-safe.</summary>
+/// <summary>Records the warnings of this package, and its access log. Thread-safe.</summary>
 internal sealed class RecordedLog : ILoggerProvider
 {
     private readonly ConcurrentQueue<string> _warnings = new();
+    private readonly ConcurrentQueue<string> _requests = new();
 
     public string[] Warnings => [.. _warnings];
 
-    public ILogger CreateLogger(string categoryName) => new Logger(_warnings, categoryName.StartsWith("Swarm.", StringComparison.Ordinal));
+    public string[] Requests => [.. _requests];
+
+    public ILogger CreateLogger(string categoryName) =>
+        categoryName == "Swarm.Yarp.Access"
+            ? new Logger(_requests, LogLevel.Information)
+            : new Logger(_warnings, categoryName.StartsWith("Swarm.", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.None);
 
     public void Dispose()
     {
         // There is nothing to release.
     }
 
-    private sealed class Logger(ConcurrentQueue<string> warnings, bool isOurs) : ILogger
+    private sealed class Logger(ConcurrentQueue<string> lines, LogLevel lowest) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => isOurs && logLevel >= LogLevel.Warning;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= lowest;
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -35,7 +41,7 @@ internal sealed class RecordedLog : ILoggerProvider
         {
             if (IsEnabled(logLevel))
             {
-                warnings.Enqueue(formatter(state, exception));
+                lines.Enqueue(formatter(state, exception));
             }
         }
     }
