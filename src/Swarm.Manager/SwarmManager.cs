@@ -345,6 +345,11 @@ public sealed class SwarmManager : IAsyncDisposable
         _stopping.Dispose();
     }
 
+    /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
+    internal bool HasNewerCertificate(PeerIdentity peer) =>
+        !Writer.IsLeading
+        && KnownCertificates.IsNewer(_issuer, Writer.Committed.Get<Node>(peer.Subject?.CommonName ?? ""), peer, _mailbox.Time.GetUtcNow());
+
     private void StartDispatcher(string nodeId)
     {
         _dispatcher.Start();

@@ -107,6 +107,13 @@ internal sealed class ManagerKit : IAsyncDisposable
         return node;
     }
 
+    /// <summary>Connects to a manager from another machine, with any certificate.</summary>
+    public IRpcConnection Connect(ManagerPlace manager, NodeCredentials credentials) =>
+        _network
+            .AddHost($"caller-{++_places}", _mailboxes.Create("caller"))
+            .CreateConnector(RpcTrust.Mutual(new NodeCredentialsSource(credentials)))
+            .Connect(manager.Address, SwarmRoleNames.Manager);
+
     /// <summary>Starts a node that joins the cluster of another node.</summary>
     public Task<SwarmNode> JoinAsync(ManagerPlace place, SwarmNode manager, ManagerPlace at, NodeRole role) => StartAsync(place, options =>
         {

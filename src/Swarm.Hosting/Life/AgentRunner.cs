@@ -134,8 +134,7 @@ internal sealed class AgentRunner(
 
         if (reason.Contains(NodeInstances.CopyMessage, StringComparison.Ordinal))
         {
-            Post(() => report(new NodeLifeInput.CopyFound()));
-            return;
+            Post(() => report(new NodeLifeInput.RejectedAsCopy()));
         }
 
         bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);

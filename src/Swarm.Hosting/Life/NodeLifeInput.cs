@@ -97,6 +97,9 @@ internal abstract record NodeLifeInput
     /// <summary>Another program runs with the identity of this node, and has started earlier.</summary>
     internal sealed record CopyFound : NodeLifeInput;
 
+    /// <summary>A manager rejected the agent as a copy. The other program can have ended a moment ago.</summary>
+    internal sealed record RejectedAsCopy : NodeLifeInput;
+
     /// <summary>The machine no longer has the address that the node has selected, and has another one.</summary>
     internal sealed record AddressChanged : NodeLifeInput;
 

@@ -14,6 +14,12 @@ namespace Swarm.Hosting.Life;
 /// <param name="startTimeout">The maximum time that a start waits for the manager part while the agent is already running.</param>
 internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 {
+    /// <summary>
+    /// The time for which managers must reject a node as a copy. After a crash, a manager can still report the session of the former program.
+    /// The node is then DOWN in a shorter time, and the managers accept it.
+    /// </summary>
+    public static readonly TimeSpan CopyWait = TimeSpan.FromMinutes(1);
+
     private readonly List<NodeLifeOutput> _outputs = [];
     private Stage _stage;
     private PartState _agent;
@@ -37,6 +43,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 
     // Whether the node had a session since the user started it, or since it joined as a new node.
     private bool _hadSession;
+    private DateTimeOffset? _copySince;
 
     // The stages in their order. After Closing, the node is Closed again, or Stopped permanently.
     private enum Stage
@@ -119,13 +126,12 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         switch (input)
         {
-            case NodeLifeInput.CopyFound when _enter.HasPeers:
-                JoinAgain(NodeInstances.CopyMessage);
+            case NodeLifeInput.RejectedAsCopy when _copySince is null:
+                _copySince = now;
                 break;
-            case NodeLifeInput.CopyFound when _manager is not null && _ending is null && !IsLeaving:
-                string advice = $"{NodeInstances.CopyMessage}. Stop this program, empty its state directory, and let it join as a new node";
-                _outputs.Add(new NodeLifeOutput.Interrupted(advice));
-                End(new SwarmException(SwarmErrorCode.FailedPrecondition, advice), endsTasks: true);
+            case NodeLifeInput.RejectedAsCopy when now - _copySince >= CopyWait:
+            case NodeLifeInput.CopyFound:
+                OnCopyFound();
                 break;
             case NodeLifeInput.AddressChanged when IsRunning:
                 _outputs.Add(new NodeLifeOutput.Interrupted("this machine has another address. The node starts its parts again"));
@@ -137,6 +143,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 break;
             case NodeLifeInput.SessionOpened:
                 _hadSession = true;
+                _copySince = null;
                 _manager?.Process(input, now);
                 break;
             case NodeLifeInput.Enter enter when CanEnter:
@@ -313,6 +320,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         _origin = entered.Origin;
         _isUsed = false;
         _hadSession &= !IsNew;
+        _copySince = null;
         _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
         if (_ending is null)
         {
@@ -335,6 +343,20 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             _ => false,
         };
         return failed.Error is OperationCanceledException || _call != UserCall.Enter || (failed.KnowsOthers && worksWithOthers);
+    }
+
+    private void OnCopyFound()
+    {
+        if (_enter.HasPeers)
+        {
+            JoinAgain(NodeInstances.CopyMessage);
+        }
+        else if (_manager is not null && _ending is null && !IsLeaving)
+        {
+            string advice = $"{NodeInstances.CopyMessage}. Stop this program, empty its state directory, and let it join as a new node";
+            _outputs.Add(new NodeLifeOutput.Interrupted(advice));
+            End(new SwarmException(SwarmErrorCode.FailedPrecondition, advice), endsTasks: true);
+        }
     }
 
     private void JoinAgain(string reason)

@@ -228,6 +228,7 @@ internal sealed class ManagerRunner(
             LocalServices = manager.LocalServices,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
+            HasNewerCertificate = manager.HasNewerCertificate,
             IsLastCertificate = manager.IsLastCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
             CertificateRejected = manager.SecondCluster.OnRejected,

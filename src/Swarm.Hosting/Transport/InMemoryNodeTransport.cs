@@ -29,6 +29,7 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
                 {
                     IsBlacklisted = options.IsBlacklisted,
                     IsWorker = options.IsWorker,
+                    HasNewerCertificate = options.HasNewerCertificate,
                     IsLastCertificate = options.IsLastCertificate,
                     WorkerClientRole = options.WorkerClientRole,
                     CertificateRejected = options.CertificateRejected,

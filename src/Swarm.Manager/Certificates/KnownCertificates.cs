@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Rpc;
 using Swarm.Security;
 
 namespace Swarm.Manager;
@@ -40,6 +41,19 @@ internal static class KnownCertificates
                 && GetLabel(description) == digest
                 && IsWithinRole(node, issuer.ReadSubject(certificatePem).Subject.OrganizationalUnit)
             );
+    }
+
+    /// <summary>Checks whether a peer has a certificate that was issued after the stored certificate of its node.</summary>
+    public static bool IsNewer(CertificateIssuer issuer, Node? node, PeerIdentity peer, DateTimeOffset now)
+    {
+        if (node?.Certificate is not { Certificate_.IsEmpty: false } stored)
+        {
+            return true;
+        }
+
+        // A stored time in the future is from a wrong clock, and says nothing about the order.
+        DateTimeOffset issued = issuer.ReadSubject(stored.Certificate_).NotBefore;
+        return !IsIssued(node, peer.CertificateDigest) && (peer.NotBefore >= issued || issued > now);
     }
 
     // A manager that became a worker can still have its former certificate.

@@ -66,7 +66,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin)
         )
         {
-            if (WithStoredRole(caller, method).Role != CallerRole.Manager)
+            if (IsFormerManager(peer, caller, method))
             {
                 throw NoLongerManager(caller.NodeId);
             }
@@ -76,6 +76,11 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
                 CertificateDigest = origin.CertificateDigest,
             };
             caller = Identify(first, own, out problem) with { ForwardedBy = caller.NodeId };
+        }
+        else if (IsConsensus(method) && IsFormerManager(peer, caller, method))
+        {
+            // It must learn that its member was removed. The services accept nothing else from a worker.
+            return caller with { Role = CallerRole.Worker };
         }
 
         caller = WithStoredRole(caller, method);
@@ -195,8 +200,12 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             }
             : caller;
 
+    private bool IsFormerManager(PeerIdentity peer, CallerIdentity caller, string method) =>
+        caller.Role == CallerRole.Manager && rules.IsWorker(caller.NodeId) && !(IsConsensus(method) && rules.HasNewerCertificate(peer));
+
     private static bool IsConsensus(string method) =>
         method.StartsWith("/docker.swarmkit.v1.Raft", StringComparison.Ordinal)
+        || method.StartsWith("/swarm.ext.v1.ManagerLocator/", StringComparison.Ordinal)
         || method.StartsWith("/swarm.ext.v1.RaftLink/", StringComparison.Ordinal)
         || method.StartsWith("/docker.swarmkit.v1.Health/", StringComparison.Ordinal);
 

@@ -42,4 +42,10 @@ public abstract class CallerRules
 
     /// <summary>Gets or sets the action that receives the subject of a certificate that the server does not trust. Anybody can forge it.</summary>
     internal Action<CertificateSubject> CertificateRejected { get; set; } = static _ => { };
+
+    /// <summary>
+    /// Gets or sets the function that checks whether the certificate of a peer is newer than what this manager knows about its node. The node
+    /// can then have been promoted while this manager was off.
+    /// </summary>
+    internal Func<PeerIdentity, bool> HasNewerCertificate { get; set; } = static _ => false;
 }

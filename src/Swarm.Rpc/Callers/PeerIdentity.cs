@@ -20,6 +20,9 @@ internal sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset 
     /// </summary>
     public string CertificateDigest { get; init; } = "";
 
+    /// <summary>Gets the start of the validity of the certificate.</summary>
+    public DateTimeOffset NotBefore { get; init; }
+
     /// <summary>
     /// Gets whether the certificate was accepted only because it is the last certificate that the cluster issued to the node. If it has
     /// expired, the node can only renew it.

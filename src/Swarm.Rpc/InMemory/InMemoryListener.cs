@@ -69,6 +69,7 @@ internal sealed class InMemoryListener(
             new PeerIdentity(info.Subject, info.NotAfter, callerHost)
             {
                 CertificateDigest = PemCertificates.GetDigest(callerPem),
+                NotBefore = info.NotBefore,
                 IsLastCertificate = isLast,
             },
             own

@@ -38,7 +38,17 @@ internal static class ClientHeaders
         "X-Azure-ClientIP",
         "X-Client-IP",
         "Client-IP",
-        "X-Cluster-Client-IP"
+        "X-Cluster-Client-IP",
+        "CF-Connecting-IPv6",
+        "CloudFront-Viewer-Address",
+        "Fly-Client-IP",
+        "X-AppEngine-User-IP",
+        "X-Envoy-External-Address",
+        "X-Originating-IP",
+        "X-Remote-IP",
+        "X-Remote-Addr",
+        "Proxy-Client-IP",
+        "WL-Proxy-Client-IP"
     );
 
     private static readonly object _fromTrustedProxy = new();
@@ -83,8 +93,8 @@ internal static class ClientHeaders
     {
         foreach (string name in context.Request.Headers.Keys.ToArray())
         {
-            // Servers with the conventions of CGI do not distinguish these characters.
-            string usual = name.Replace('_', '-').Replace('.', '-');
+            // Servers with the conventions of CGI read all characters except letters and digits as the same one.
+            string usual = name.All(IsUsual) ? name : string.Concat(name.Select(static c => IsUsual(c) ? c : '-'));
             bool isAlwaysRemoved =
                 usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
                 || usual.StartsWith("X-Original-", StringComparison.OrdinalIgnoreCase)
@@ -111,6 +121,8 @@ internal static class ClientHeaders
     /// <summary>Gets the address of the client, without the form that a socket for IPv6 gives to IPv4 addresses.</summary>
     public static IPAddress? GetAddress(HttpContext context) =>
         context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4() : context.Connection.RemoteIpAddress;
+
+    private static bool IsUsual(char c) => char.IsAsciiLetterOrDigit(c) || c == '-';
 
     private static ValueTask AddPortAndPrefixAsync(RequestTransformContext transform)
     {

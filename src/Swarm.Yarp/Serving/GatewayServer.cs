@@ -137,7 +137,7 @@ internal sealed class GatewayServer(
     }
 
     // Request.Host throws for wrong Punycode. The transforms of YARP read it, too.
-    private static Task RejectWrongHostAsync(HttpContext context, RequestDelegate next)
+    private static Task RejectWrongRequestAsync(HttpContext context, RequestDelegate next)
     {
         try
         {
@@ -145,11 +145,25 @@ internal sealed class GatewayServer(
         }
         catch (ArgumentException)
         {
-            context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            return Task.CompletedTask;
+            return RejectAsync(context, StatusCodes.Status400BadRequest);
         }
 
-        return next(context);
+        // With such a port, .NET would send the address of the task as a second header Host.
+        HostString host = context.Request.Host;
+        if (host.Value?.Length > host.Host.Length && host.Port is not (>= 0 and <= IPEndPoint.MaxPort))
+        {
+            return RejectAsync(context, StatusCodes.Status400BadRequest);
+        }
+
+        bool isTunnel =
+            HttpMethods.IsConnect(context.Request.Method) && context.Features.Get<IHttpExtendedConnectFeature>()?.IsExtendedConnect != true;
+        return isTunnel ? RejectAsync(context, StatusCodes.Status405MethodNotAllowed) : next(context);
+    }
+
+    private static Task RejectAsync(HttpContext context, int status)
+    {
+        context.Response.StatusCode = status;
+        return Task.CompletedTask;
     }
 
     // Browsers report a stream of events as open only after its headers. YARP would send them with the first event.
@@ -203,7 +217,11 @@ internal sealed class GatewayServer(
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         IServiceCollection services = builder.Services;
-        services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(loggers).AddSingleton(client).AddSingleton(time);
+        services
+            .AddSingleton<IHostLifetime, NoLifetime>()
+            .AddSingleton<ILoggerFactory>(new ProxyLoggerFactory(loggers))
+            .AddSingleton(client)
+            .AddSingleton(time);
         if (endpoints is not null)
         {
             services.AddSingleton(endpoints);
@@ -267,7 +285,7 @@ internal sealed class GatewayServer(
         _routesLoaded = routes.Loaded;
         ClientHeaders.UseTrustedProxies(app, options.TrustedProxies);
         app.Use(_recorder.InvokeAsync);
-        app.Use(RejectWrongHostAsync);
+        app.Use(RejectWrongRequestAsync);
         app.Use(ServeHttpAsync);
         app.UseRouting();
         app.MapReverseProxy(proxy =>

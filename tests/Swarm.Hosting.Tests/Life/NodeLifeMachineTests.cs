@@ -356,6 +356,20 @@ public sealed class NodeLifeMachineTests
         Step<NodeLifeOutput.StartManager>(new NodeLifeInput.Ticked());
     }
 
+    [Fact]
+    public void RejectedAsCopy_DeletesTheState_OnlyIfItLasts()
+    {
+        RunWithPeers();
+        Assert.Empty(_machine.Step(new NodeLifeInput.RejectedAsCopy(), _now));
+        _machine.Step(new NodeLifeInput.SessionOpened(), _now);
+        _now += NodeLifeMachine.CopyWait;
+        Assert.Empty(_machine.Step(new NodeLifeInput.RejectedAsCopy(), _now));
+
+        _now += NodeLifeMachine.CopyWait;
+
+        Assert.Contains(new NodeLifeOutput.StopAgent(EndTasks: true), _machine.Step(new NodeLifeInput.RejectedAsCopy(), _now));
+    }
+
     private void RunWithPeers()
     {
         EnterAsManager(hasPeers: true);

@@ -27,10 +27,11 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     /// <param name="fast">The number of seeds in the fast level.</param>
     /// <param name="all">The number of seeds in the long level.</param>
     /// <param name="create">Creates the scenario of a seed.</param>
-    public static void AssertPass<TKind>(int fast, int all, Func<ulong, Scenario> create)
+    /// <param name="failedBefore">Seeds that have found a fault.</param>
+    public static void AssertPass<TKind>(int fast, int all, Func<ulong, Scenario> create, params ulong[] failedBefore)
         where TKind : struct, Enum
     {
-        ulong[] seeds = TestSeeds.Of(fast, all);
+        ulong[] seeds = TestSeeds.Of(fast, all, failedBefore);
         if (seeds is [ulong seed])
         {
             Replay(create(seed));

@@ -197,7 +197,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         await StartAsync(new SwarmEndpoint("task", "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port));
-        using var body = new ByteArrayContent(new byte[32 * 1024 * 1024]);
+        using var body = new ByteArrayContent(new byte[24 * 1024 * 1024]);
 
         Task<HttpResponseMessage> upload = _gateway.Http.PostAsync(Url, body);
         using (Socket task = await listener.AcceptSocketAsync())
@@ -224,6 +224,30 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         );
 
         static bool IsOfClient(string line) => line.StartsWith("203.", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("any.example:65536")]
+    [InlineData("any.example:99999999999")]
+    public async Task Request_PortOfTheHostIsTooLarge_IsRejected(string host)
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+
+        Assert.Equal("HTTP/1.1 400 Bad Request", (await SendAsync("/api", host))[0]);
+    }
+
+    [Fact]
+    public async Task Request_BodyIsDamaged_LeavesNoWarning()
+    {
+        await StartAsync((GatewayLabels.Path, "/api"));
+
+        await SendAsync("/api", "any.example", headers: "Transfer-Encoding: chunked\r\n\r\nno size\r\n");
+
+        await Eventually.TrueAsync(
+            () => _gateway.Log.Requests.Any(static line => line.Contains("/api", StringComparison.Ordinal)),
+            () => "the request has not ended"
+        );
+        Assert.Empty(_gateway.Log.ProxyWarnings);
     }
 
     [Fact]

@@ -1,23 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Swarm.Yarp.Tests.Support;
 
-/// <summary>Records the warnings of this package, and its access log. Thread-safe.</summary>
+/// <summary>Records the warnings of this package and of YARP, and the access log. Thread-safe.</summary>
 internal sealed class RecordedLog : ILoggerProvider
 {
     private readonly ConcurrentQueue<string> _warnings = new();
     private readonly ConcurrentQueue<string> _requests = new();
+    private readonly ConcurrentQueue<string> _proxyWarnings = new();
+
+    public string[] ProxyWarnings => [.. _proxyWarnings];
 
     public string[] Warnings => [.. _warnings];
 
     public string[] Requests => [.. _requests];
 
     public ILogger CreateLogger(string categoryName) =>
-        categoryName == "Swarm.Yarp.Access"
-            ? new Logger(_requests, LogLevel.Information)
-            : new Logger(_warnings, categoryName.StartsWith("Swarm.", StringComparison.Ordinal) ? LogLevel.Warning : LogLevel.None);
+        categoryName.Split('.') switch
+        {
+            ["Swarm", "Yarp", "Access"] => new Logger(_requests, LogLevel.Information),
+            ["Swarm", ..] => new Logger(_warnings, LogLevel.Warning),
+            ["Yarp", ..] => new Logger(_proxyWarnings, LogLevel.Warning),
+            _ => NullLogger.Instance,
+        };
 
     public void Dispose()
     {

@@ -310,6 +310,7 @@ public sealed class RpcServer : IAsyncDisposable
                     : new PeerIdentity(CertificateSubject.Read(certificate), certificate.NotAfter.ToUniversalTime(), address)
                     {
                         CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
+                        NotBefore = certificate.NotBefore.ToUniversalTime(),
                         IsLastCertificate =
                             certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
                     }

@@ -22,6 +22,15 @@ internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftI
     public override Task<ExchangeResponse> Exchange(ExchangeRequest request, ServerCallContext context)
     {
         ArgumentNullException.ThrowIfNull(request);
+
+        // A demoted manager learns only that it was removed.
+        if (context.GetCaller().Role == CallerRole.Worker && members.FindByNode(context.GetCaller().NodeId) is null)
+        {
+            return members.IsRemoved(request.RaftId)
+                ? Task.FromResult(CreateResponse(request.RaftId))
+                : throw new SwarmException(SwarmErrorCode.PermissionDenied, "the caller is no longer a manager");
+        }
+
         if (request.Addr.Length > 0)
         {
             _ = RpcAddress.Parse(request.Addr);
@@ -36,13 +45,7 @@ internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftI
             }
         }
 
-        var response = new ExchangeResponse
-        {
-            RaftId = raftId,
-            Addr = address,
-            Removed = members.IsRemoved(request.RaftId),
-            RemovedByMajority = members.IsRemovedByMajority(request.RaftId),
-        };
+        ExchangeResponse response = CreateResponse(request.RaftId);
         foreach (RaftMember member in members.All)
         {
             if (member.RaftId != raftId && member.RaftId != request.RaftId && members.Find(member.RaftId) is { Address.Length: > 0 } peer)
@@ -53,4 +56,13 @@ internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftI
 
         return Task.FromResult(response);
     }
+
+    private ExchangeResponse CreateResponse(ulong callerId) =>
+        new()
+        {
+            RaftId = raftId,
+            Addr = address,
+            Removed = members.IsRemoved(callerId),
+            RemovedByMajority = members.IsRemovedByMajority(callerId),
+        };
 }

@@ -89,6 +89,9 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         {
             return _members.TryGetValue(id, out RaftMember? member) || _reportedManagers.TryGetValue(id, out member)
                 ? new RaftPeer(id, member.NodeId, _reportedAddresses.GetValueOrDefault(id, member.Addr), _kinds.GetValueOrDefault(id))
+                {
+                    IsOnlyReported = !_members.ContainsKey(id),
+                }
                 : null;
         }
     }

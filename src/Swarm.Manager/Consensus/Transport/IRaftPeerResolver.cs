@@ -31,7 +31,11 @@ internal interface IRaftPeerResolver
 /// <param name="NodeId">The id of the node, as in its certificate.</param>
 /// <param name="Address">The address of its remote API: HOST:PORT.</param>
 /// <param name="Kind">The software of the member.</param>
-internal sealed record RaftPeer(ulong Id, string NodeId, string Address, RaftPeerKind Kind = RaftPeerKind.Unknown);
+internal sealed record RaftPeer(ulong Id, string NodeId, string Address, RaftPeerKind Kind = RaftPeerKind.Unknown)
+{
+    /// <summary>Gets whether only the node itself says that it is this member. The log of this manager does not have it yet.</summary>
+    public bool IsOnlyReported { get; init; }
+}
 
 /// <summary>The software of a member.</summary>
 internal enum RaftPeerKind

@@ -29,6 +29,15 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
             ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).Build(),
         ];
 
+    // A demoted manager keeps its certificate. It could otherwise act as a member that is not known yet.
+    private static void RequireManager(ServerCallContext context)
+    {
+        if (context.GetCaller() is { Role: CallerRole.Worker } caller)
+        {
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"node {caller.NodeId} is no longer a manager");
+        }
+    }
+
     private Task<Api.ProcessRaftMessageResponse> ProcessAsync(RaftEnvelope request, ServerCallContext context)
     {
         ReceiveAll(request, context);
@@ -63,10 +72,13 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
     }
 
-    private Task<Api.ResolveAddressResponse> Resolve(Api.ResolveAddressRequest request, ServerCallContext context) =>
-        peers.Find(request.RaftId) is { } peer
+    private Task<Api.ResolveAddressResponse> Resolve(Api.ResolveAddressRequest request, ServerCallContext context)
+    {
+        RequireManager(context);
+        return peers.Find(request.RaftId) is { } peer
             ? Task.FromResult(new Api.ResolveAddressResponse { Addr = peer.Address })
             : throw new SwarmException(SwarmErrorCode.NotFound, $"member {request.RaftId:x} is not in the raft group");
+    }
 
     private void ReceiveAll(RaftEnvelope envelope, ServerCallContext context)
     {
@@ -151,6 +163,11 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         {
             transport.OnRemovedMember(message.From, context.GetCaller().NodeId);
             throw new SwarmException(SwarmErrorCode.NotFound, "raft: member was removed from the cluster");
+        }
+
+        if (peers.Find(message.From) is null or { IsOnlyReported: true })
+        {
+            RequireManager(context);
         }
 
         // A new member can send messages before its addition is applied here, so it may still be unknown. Managers never forward other Raft

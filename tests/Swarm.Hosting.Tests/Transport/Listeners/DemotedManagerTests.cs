@@ -74,4 +74,12 @@ public sealed class DemotedManagerTests
 
         Assert.Equal(ends, await Record.ExceptionAsync(() => call.ResponseStream.MoveNext()) is RpcException);
     }
+
+    [Fact]
+    public void CallForTheConsensus_ForwardedInTheNameOfAManager_IsRejected()
+    {
+        Metadata headers = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "leader", "cluster"), "192.0.2.1:1");
+
+        Assert.Throws<RpcException>(() => _authorizer.AuthorizeCall(Demoted, "/docker.swarmkit.v1.RaftMembership/Leave", headers));
+    }
 }
