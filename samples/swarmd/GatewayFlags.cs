@@ -97,14 +97,21 @@ internal static class GatewayFlags
 
     private static IPNetwork ReadRange(string text)
     {
-        if (IPAddress.TryParse(text, out IPAddress? address))
+        // .NET reads "10" as 0.0.0.10, and 10.0.0.5/8 as 10.0.0.0/8. Both are probably mistakes.
+        string first = text.Split('/')[0];
+        if (!IPAddress.TryParse(first, out IPAddress? address) || (!first.Contains(':') && first.Split('.').Length != 4))
+        {
+            throw Invalid(TrustedProxies, text, "an IP address or a range, for example 10.0.0.0/8");
+        }
+
+        if (first == text)
         {
             return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
         }
 
-        return IPNetwork.TryParse(text, out IPNetwork range)
+        return IPNetwork.TryParse(text, out IPNetwork range) && range.BaseAddress.Equals(address)
             ? range
-            : throw Invalid(TrustedProxies, text, "an IP address or a range, for example 10.0.0.0/8");
+            : throw Invalid(TrustedProxies, text, "a range that begins with its first address, for example 10.0.0.0/8");
     }
 
     private static IPEndPoint? ReadAddress(ParseResult parsed, Option<string?> option)

@@ -39,7 +39,7 @@ internal static class NodeConfiguration
         [nameof(SwarmNodeOptions.ListenControlApi)] = static (options, key) => options.ListenControlApi = ReadText(key),
         [nameof(SwarmNodeOptions.Managers)] = static (options, key) =>
             options.Managers = ReadText(key).Length == 0 ? null : ReadNumber(key),
-        [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadList(key),
+        [nameof(SwarmNodeOptions.Peers)] = static (options, key) => options.Peers = ReadPeers(key),
         [nameof(SwarmNodeOptions.Rebalance)] = static (options, key) => options.Rebalance = ReadWord<RebalanceMode>(key),
         [nameof(SwarmNodeOptions.Secret)] = static (options, key) => options.Secret = ReadText(key),
         [nameof(SwarmNodeOptions.StartTimeout)] = static (options, key) => options.StartTimeout = ReadTime(key),
@@ -77,6 +77,12 @@ internal static class NodeConfiguration
             .. ReadEntries(key)
                 .SelectMany(static text => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)),
         ];
+
+    // A variable that a deployment has not filled would give each host its own cluster.
+    private static string[] ReadPeers(IConfigurationSection key) =>
+        ReadList(key) is { Length: > 0 } peers
+            ? peers
+            : throw Invalid(key, "is empty. List the hosts with commas between them, or remove the key for a cluster with one node");
 
     // A variable with a text replaces the list of a file.
     private static IEnumerable<string> ReadEntries(IConfigurationSection key) =>

@@ -70,8 +70,8 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>
     internal int ExpectedManagers { get; init; }
 
-    /// <summary>Gets how many of the <see cref="Managers"/> are not reachable, or cannot vote yet.</summary>
-    internal int MissingManagers { get; init; }
+    /// <summary>Gets the addresses of the <see cref="Managers"/> that are not reachable, or cannot vote yet.</summary>
+    internal IReadOnlyList<string> MissingManagers { get; init; } = [];
 
     /// <summary>Gets the reason why the services that the program declares are not written yet. Empty if there is none.</summary>
     internal string DeclarationProblem { get; init; } = "";

@@ -15,6 +15,7 @@ public sealed class NodeConfigurationTests
 
     [Theory]
     [InlineData("Peer=a", "'Swarm:Peer' is unknown")]
+    [InlineData("Peers=", "'Swarm:Peers' is empty")]
     [InlineData("Listen:0=a", "'Swarm:Listen' must have one value")]
     [InlineData("Managers=three", "'Swarm:Managers' must be a whole number")]
     [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a time")]

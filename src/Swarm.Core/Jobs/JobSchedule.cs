@@ -176,6 +176,7 @@ public sealed class JobSchedule
 
         if (deadline is { } time)
         {
+            LabelValues.Require(time >= MinDeadline, "the deadline of a schedule must be at least 1s");
             labels.Labels[DeadlineLabel] = LabelValues.FormatSeconds(time);
         }
 

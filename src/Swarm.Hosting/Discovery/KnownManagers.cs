@@ -14,7 +14,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
 {
     private volatile IReadOnlyList<string> _others = [];
     private volatile ImmutableSortedDictionary<string, string> _addresses = ImmutableSortedDictionary<string, string>.Empty;
-    private volatile int _missing;
+    private volatile IReadOnlyList<string> _missing = [];
     private int _lostSessions;
     private bool _isDiscovering;
     private string _discoveryProblem = "";
@@ -25,8 +25,8 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     /// <summary>Gets the addresses of all managers by the ids of their nodes, as a manager reported them. Thread-safe.</summary>
     public IReadOnlyDictionary<string, string> Addresses => _addresses;
 
-    /// <summary>Gets how many of the <see cref="Addresses"/> are not reachable, or cannot vote yet. Thread-safe.</summary>
-    public int Missing => _missing;
+    /// <summary>Gets those <see cref="Addresses"/> that are not reachable, or cannot vote yet. Thread-safe.</summary>
+    public IReadOnlyList<string> Missing => _missing;
 
     /// <summary>Gets or sets the action that receives newly found managers.</summary>
     public Action<IReadOnlyList<string>> Found { get; set; } = static _ => { };
@@ -67,7 +67,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
 
     /// <summary>Sets the managers without saving them.</summary>
     public void Set(IReadOnlyList<string> others) =>
-        (_others, _addresses, _missing) = (others, ImmutableSortedDictionary<string, string>.Empty, 0);
+        (_others, _addresses, _missing) = (others, ImmutableSortedDictionary<string, string>.Empty, []);
 
     /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
@@ -76,7 +76,10 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         if (peers.Length > 0)
         {
             Save([.. peers.Select(static p => p.Addr)]);
-            _missing = managers.Count(static m => m.Weight == Manager.ManagerStatusList.MissingWeight);
+            _missing =
+            [
+                .. managers.Where(static m => m.Weight == Manager.ManagerStatusList.MissingWeight).Select(static m => m.Peer?.Addr ?? ""),
+            ];
             _addresses = ImmutableSortedDictionary
                 .Create<string, string>(StringComparer.Ordinal)
                 .SetItems(peers.Select(static p => KeyValuePair.Create(p.NodeId, p.Addr)));

@@ -89,9 +89,10 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         {
             yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
         }
-        else if (status.SessionManager.Length > 0 && status.MissingManagers > 0)
+        else if (status.SessionManager.Length > 0 && status.MissingManagers.Count > 0)
         {
-            yield return $"only {status.Managers.Count - status.MissingManagers} of {status.Managers.Count} managers are reachable. Do not stop a manager now";
+            yield return $"only {status.Managers.Count - status.MissingManagers.Count} of {status.Managers.Count} managers are reachable "
+                + $"(missing: {string.Join(", ", status.MissingManagers)}). Do not stop a manager now";
         }
         else if (status.SessionManager.Length > 0 && status.Managers.Count == 2)
         {

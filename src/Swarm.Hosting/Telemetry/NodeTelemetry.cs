@@ -88,7 +88,7 @@ internal sealed class NodeTelemetry : IDisposable
         static () => ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Gets or sets a function that returns how many managers are not reachable, or cannot vote yet.</summary>
-    public Func<int> MissingManagers { get; set; } = static () => 0;
+    public Func<IReadOnlyList<string>> MissingManagers { get; set; } = static () => [];
 
     /// <summary>Gets or sets a function that returns the agent. Null if there is none.</summary>
     public Func<SwarmAgent?> Agent { get; set; } = static () => null;

@@ -130,6 +130,9 @@ internal static class ServiceCommands
         }
 
         bool isForced = spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
-        return isForced || JobRuns.StartsOnChange(spec) ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
+
+        // A person who removes a schedule wants no more runs.
+        bool starts = JobRuns.StartsOnChange(spec) && !JobSchedule.Has(stored.Spec);
+        return isForced || starts ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
     }
 }

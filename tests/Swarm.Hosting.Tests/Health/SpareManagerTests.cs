@@ -21,8 +21,9 @@ public sealed class SpareManagerTests : IAsyncDisposable
             await _kit.WaitUntilAsync("all are healthy", () => staying.All(static n => Check(n).Status == HealthStatus.Healthy));
 
             await managers[2].StopAsync();
+            string warning = $"only 2 of 3 managers are reachable (missing: {places[2].Address})";
             await _kit.WaitUntilAsync("all warn", () =>
-                staying.All(static n => Check(n).Description!.StartsWith("only 2 of 3 managers", StringComparison.Ordinal))
+                staying.All(n => Check(n).Description!.StartsWith(warning, StringComparison.Ordinal))
             );
 
             await _kit.StartAsync(places[2]);

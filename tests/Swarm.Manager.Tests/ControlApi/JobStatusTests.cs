@@ -53,7 +53,7 @@ public sealed class JobStatusTests
         Assert.Equal(1UL, again.GetRun());
 
         Service plain = (await harness.UpdateServiceAsync(again, static s => JobSchedule.Remove(s.Annotations))).Service;
-        Assert.Equal(2UL, plain.GetRun());
+        Assert.Equal(1UL, plain.GetRun());
     }
 
     [Fact]

@@ -168,6 +168,20 @@ public sealed class JobSchedulerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task ClockGoesBackAndForth_TimesBeforeTheLastRun_AreMissedAndNotSkipped()
+    {
+        Create(JobOverlap.Skip);
+        await using World ahead = World.Continue(_world.View, Midnight.AddMinutes(41));
+        ahead.OnRun = static _ => TaskState.Complete;
+        ahead.RunAgents();
+        await using World behind = World.Continue(ahead.View, Midnight.AddMinutes(15));
+
+        await using World later = World.Continue(behind.View, Midnight.AddMinutes(47));
+
+        Assert.DoesNotContain(History(later), static entry => entry.Contains("skipped", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Pause_StartsNoRun_UntilTheScheduleContinues()
     {
         _world.OnRun = static _ => TaskState.Complete;

@@ -268,7 +268,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             return new(ManagerChangeKind.Remove, former, DescribeSuccessor(FindSuccessor(former)!));
         }
 
-        if (now >= _reportsFrom)
+        // A node that was just demoted can become a manager again soon.
+        if (now >= _reportsFrom && (_pauses.Next is null || _failedPromotions.Count > 0))
         {
             ReportCount(target);
         }

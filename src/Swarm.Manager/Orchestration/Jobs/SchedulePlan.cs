@@ -120,7 +120,7 @@ internal sealed class SchedulePlan
         for (int count = 1; next is { } planned && planned <= _now; count++)
         {
             next = history.GetNext(planned);
-            bool wasBusy = planned <= busyUntil;
+            bool wasBusy = planned <= busyUntil && (runs || !(planned < _job.JobStatus?.LastExecution.ToTime()));
             if (FindObstacle(schedule, planned, wasBusy, isLate: planned <= tooLate || next <= _now) is ({ } outcome, { } reason))
             {
                 PlannedRun entry = history.Add(planned, outcome, reason);

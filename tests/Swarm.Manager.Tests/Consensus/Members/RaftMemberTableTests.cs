@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Manager.Tests.ControlApi;
 using Swarm.Raft;
+using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.Consensus;
 
@@ -53,9 +55,12 @@ public sealed class RaftMemberTableTests
         var reporting = new RaftMemberTable();
         reporting.Apply(isForced ? new ConfChange(ConfChangeType.RemoveNode, 1) : RaftMemberTable.CreateRemoval(ManagerOnDisk.MemberOf(1)));
 
+        var call = new TestCallContext(default);
+        call.SetCaller(new CallerIdentity(CallerRole.Worker, "demoted"));
+
         ExchangeResponse response = await new ManagerLocatorService(reporting, 2, "two:1").Exchange(
             new ExchangeRequest { RaftId = 1 },
-            null!
+            call
         );
 
         Assert.Equal((true, !isForced), (response.Removed, response.RemovedByMajority));
