@@ -149,6 +149,9 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
     // If any level of this category is enabled, ASP.NET Core keeps an activity and a log scope for each call. Its errors are about the start.
     private const string CallCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
 
+    /// <summary>Wraps a logger, so that the errors of calls that their callers have ended get the level Debug.</summary>
+    public static ILogger HideCancellations(ILogger logger) => new ServerLogger(logger, highest: LogLevel.Debug);
+
     public ILogger CreateLogger(string categoryName) =>
         new ServerLogger(
             inner.CreateLogger(categoryName),

@@ -219,7 +219,7 @@ public sealed class RpcServer : IAsyncDisposable
     {
         Interceptor[] interceptors =
         [
-            new ErrorMappingInterceptor(_loggers.CreateLogger<ErrorMappingInterceptor>()),
+            new ErrorMappingInterceptor(ServerLoggerFactory.HideCancellations(_loggers.CreateLogger<ErrorMappingInterceptor>())),
             new AuthorizationInterceptor(_authorizer, peer),
         ];
         return [.. services.Select(s => s.With(interceptors))];

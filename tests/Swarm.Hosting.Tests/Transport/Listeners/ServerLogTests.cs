@@ -51,36 +51,28 @@ public sealed class ServerLogTests
         Assert.Empty(log.Categories);
     }
 
-    [Fact]
-    public async Task Call_CancelledWhileTheServiceReads_LeavesNoLine()
+    // Kestrel can fail the read of a cancelled call before it cancels the token of the call.
+    [Theory]
+    [InlineData("The client reset the request stream.", 0)]
+    [InlineData("No space left on device", 1)]
+    public async Task Call_FailsWithAnIOException_IsAnErrorUnlessTheCallerHasEndedIt(string message, int errors)
     {
-        Method<byte[], byte[]> method = TestCluster.MethodOf("/docker.swarmkit.v1.Dispatcher/Heartbeat");
-        var reading = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
+        const string Method = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
         ServerServiceDefinition service = ServerServiceDefinition
             .CreateBuilder()
-            .AddMethod(method, (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
-            {
-                Task read = requests.MoveNext(CancellationToken.None);
-                reading.SetResult(read);
-                return read;
-            })
+            .AddMethod(TestCluster.MethodOf(Method), (IAsyncStreamReader<byte[]> _, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
+                throw new IOException(message)
+            )
             .Build();
         using var log = new CategoryLog();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Warning).AddProvider(log));
-        await using (RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [service], loggers: loggers))
-        {
-            var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
-            await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
-            Task read;
-            using (connection.Invoker.AsyncDuplexStreamingCall(method, null, default))
-            {
-                read = await reading.Task.WaitAsync(TestLimits.Hang);
-            }
+        await using RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [service], loggers: loggers);
+        var worker = new NodeCredentialsSource(_cluster.Issue("worker1", NodeRole.Worker));
+        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(worker));
 
-            await Task.WhenAny(read).WaitAsync(TestLimits.Hang);
-        }
+        await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, Method));
 
-        Assert.Empty(log.Categories);
+        Assert.Equal(errors, log.Categories.Count);
     }
 
     // Makes a successful and a rejected call. Returns the categories of all log lines, or another list of the log.
