@@ -295,4 +295,7 @@ internal static partial class HostingLog
         Message = "the node cannot check whether this machine has another address. It tries again: {Reason}"
     )]
     public static partial void AddressNotChecked(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 39, Level = LogLevel.Error, Message = "the step {Step} of this node failed with an unexpected error")]
+    public static partial void StepFailed(ILogger logger, string step, Exception error);
 }

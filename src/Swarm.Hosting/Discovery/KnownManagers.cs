@@ -66,8 +66,12 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     }
 
     /// <summary>Sets the managers without saving them.</summary>
-    public void Set(IReadOnlyList<string> others) =>
-        (_others, _addresses, _missing) = (others, ImmutableSortedDictionary<string, string>.Empty, []);
+    public void Set(IReadOnlyList<string> others)
+    {
+        _others = others;
+        _addresses = ImmutableSortedDictionary<string, string>.Empty;
+        _missing = [];
+    }
 
     /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)

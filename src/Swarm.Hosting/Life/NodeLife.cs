@@ -183,7 +183,8 @@ internal sealed class NodeLife : IDisposable
                 }
                 catch (Exception e)
                 {
-                    // Otherwise the start and the stop of the node would wait forever.
+                    // Without this input, the start and the stop of the node would wait forever.
+                    HostingLog.StepFailed(_context.Logger, output.GetType().Name, e);
                     _inputs.Enqueue(new NodeLifeInput.Faulted(e));
                 }
             }

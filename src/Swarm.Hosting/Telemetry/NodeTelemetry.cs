@@ -87,7 +87,7 @@ internal sealed class NodeTelemetry : IDisposable
     public Func<IReadOnlyDictionary<string, string>> ManagerAddresses { get; set; } =
         static () => ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>Gets or sets a function that returns how many managers are not reachable, or cannot vote yet.</summary>
+    /// <summary>Gets or sets a function that returns the addresses of the managers that are not reachable, or cannot vote yet.</summary>
     public Func<IReadOnlyList<string>> MissingManagers { get; set; } = static () => [];
 
     /// <summary>Gets or sets a function that returns the agent. Null if there is none.</summary>

@@ -286,6 +286,24 @@ public sealed class StackCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task DeployAndUpdate_StickyProcessWithAPublishedPort_PrintAWarning()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await manager.CtlAsync("network", "create", "--ingress", "ingress")).Succeeded();
+        string path = Write(
+            "c.yml",
+            "services: { web: { x-swarm-process: /bin/web, ports: ['8080:80'], deploy: { labels: { swarm.gateway.path: /, swarm.gateway.sticky: 'true' } } } }"
+        );
+        const string Warning = "Warning: swarm.gateway.sticky cannot keep a browser with one task of service st_web";
+
+        CtlResult deployed = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
+        CtlResult updated = await manager.CtlAsync("service", "update", "st_web", "--replicas", "2");
+
+        Assert.Contains(Warning, deployed.Error, StringComparison.Ordinal);
+        Assert.Contains(Warning, updated.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Lists_OfStacks_ShowTheirServices()
     {
         await using TestManager manager = await TestManager.StartAsync();

@@ -26,6 +26,16 @@ public sealed class JobScheduleTests
         );
     }
 
+    [Fact]
+    public void Write_DeadlineBelowOneSecond_IsRejected()
+    {
+        SwarmException error = Assert.Throws<SwarmException>(static () =>
+            JobSchedule.Write(Job().Annotations, "@daily", deadline: TimeSpan.FromMilliseconds(500))
+        );
+
+        Assert.Contains("must be at least 1s", error.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(JobSchedule.ExpressionLabel, "each day", "is not a cron expression")]
     [InlineData(JobSchedule.ExpressionLabel, "", "is not a cron expression")]

@@ -353,7 +353,8 @@ internal sealed class SimulatedHosts : IDisposable
             {
                 Resolve = (name, _) => Task.FromResult<IPAddress[]>([Machines.Single(m => m.Name == name).Address]),
                 GetAddresses = () => [machine.Address],
-                HasAddress = address => address.Equals(machine.Address),
+                HasAddress = address =>
+                    machine.HidesAddresses ? throw new IOException("no file descriptors") : address.Equals(machine.Address),
             }
         );
         node.Services.AddSingleton(

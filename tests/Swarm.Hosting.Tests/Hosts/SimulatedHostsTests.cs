@@ -35,6 +35,24 @@ public sealed class SimulatedHostsTests
         );
 
     [Fact]
+    public void AddressesCannotBeRead_TheNodeWarns_AndNoticesItsNewAddressLater()
+    {
+        SimulatedResult result = HostScenario.Run(ThreeHosts, keepsLogs: true, static hosts =>
+        {
+            hosts.Machines[0].HidesAddresses = true;
+            hosts.Execute(new HostFault(HostFaultKind.ChangeAddress, 0, Wait: TimeSpan.FromSeconds(15)));
+            hosts.Machines[0].HidesAddresses = false;
+        });
+
+        Assert.Null(result.Error);
+        Assert.Contains(
+            "cannot check whether this machine has another address. It tries again: no file descriptors",
+            result.History,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
     public void Manager_StartsWithAnOlderDirectory_GetsANewLog() =>
         Run(
             ThreeHosts,

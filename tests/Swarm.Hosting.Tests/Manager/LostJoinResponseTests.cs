@@ -68,6 +68,8 @@ public sealed class LostJoinResponseTests : IAsyncDisposable
             place.Transport = static transport => new BrokenTransport(transport);
 
             await Assert.ThrowsAsync<InvalidOperationException>(() => _kit.StartAsync(place));
+
+            Assert.Contains(_kit.Lines, static line => line.Contains("failed with an unexpected error", StringComparison.Ordinal));
         });
 
     private sealed class BrokenTransport(INodeTransport inner) : INodeTransport

@@ -139,6 +139,59 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         );
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Headers_InWhichACdnNamesTheClient_PassOnlyFromTrustedProxies(bool isTrusted)
+    {
+        string[] names =
+        [
+            "True-Client-IP",
+            "CF-Connecting-IP",
+            "CF-Connecting-IPv6",
+            "Fastly-Client-IP",
+            "X-Azure-ClientIP",
+            "X-Client-IP",
+            "Client-IP",
+            "X-Cluster-Client-IP",
+            "CloudFront-Viewer-Address",
+            "Fly-Client-IP",
+            "X-AppEngine-User-IP",
+            "X-Envoy-External-Address",
+            "X-Originating-IP",
+            "X-Remote-IP",
+            "X-Remote-Addr",
+            "Proxy-Client-IP",
+            "WL-Proxy-Client-IP",
+        ];
+        await using var gateway = new HttpsGateway(options =>
+            options.TrustedProxies.Add(System.Net.IPNetwork.Parse(isTrusted ? "127.0.0.0/8" : "10.0.0.0/8"))
+        );
+        SwarmEndpoint task = await gateway.AddServerAsync(http =>
+            http.Response.WriteAsync(string.Join(',', names.Where(http.Request.Headers.ContainsKey)))
+        );
+        gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
+        gateway.SendHost(Host);
+        await gateway.StartAsync();
+        using var request = new HttpRequestMessage(HttpMethod.Get, Url);
+        Array.ForEach(names, name => request.Headers.Add(name, "192.0.2.9"));
+
+        using HttpResponseMessage response = await gateway.Http.SendAsync(request);
+
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        Assert.Equal(isTrusted ? string.Join(',', names) : "", await response.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task Request_ForATunnel_IsRejected()
+    {
+        await StartAsync((GatewayLabels.Host, Host));
+
+        List<string> response = await SendAsync($"{Host}:22", $"{Host}:22", method: "CONNECT");
+
+        Assert.Equal("HTTP/1.1 405 Method Not Allowed", response[0]);
+    }
+
     [Fact]
     public async Task Body_LargerThanTheLabelAllows_IsRejected()
     {
@@ -319,7 +372,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     }
 
     // HttpClient would change the request. Each character is one byte. The result has the lines of the response before its body.
-    private async Task<List<string>> SendAsync(string target, string host, bool isHttps = false, string headers = "")
+    private async Task<List<string>> SendAsync(string target, string host, bool isHttps = false, string headers = "", string method = "GET")
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, isHttps ? _gateway.HttpsPort : _gateway.HttpPort);
@@ -331,7 +384,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
             await tls.AuthenticateAsClientAsync(Host).WaitAsync(TestLimits.Hang);
         }
 
-        await stream.WriteAsync(Encoding.Latin1.GetBytes($"GET {target} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n"));
+        await stream.WriteAsync(Encoding.Latin1.GetBytes($"{method} {target} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n"));
         using var reader = new StreamReader(stream, Encoding.Latin1);
         List<string> lines = [];
         while (await reader.ReadLineAsync().WaitAsync(TestLimits.Hang) is { Length: > 0 } line)

@@ -66,8 +66,7 @@ internal static class ClientRecords
         bool isFull = tx.ResourcesByKind(Kind).Count() >= maxClients;
         foreach (Resource other in tx.ResourcesByKind(Kind).ToList())
         {
-            ClientInfo info = Read(other);
-            if ((isFull || other.Id == named) && info.ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset())
+            if ((isFull || other.Id == named) && Read(other).ExpiresAt.ToTime() <= tx.Now.ToDateTimeOffset())
             {
                 tx.Remove<Resource>(other.Id);
             }

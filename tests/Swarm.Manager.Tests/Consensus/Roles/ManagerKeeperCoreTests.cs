@@ -44,6 +44,19 @@ public sealed class ManagerKeeperCoreTests
         Assert.Empty(world.Reports);
     }
 
+    [Fact]
+    public void Manager_ThatWasDemotedForANewLog_IsNotReportedAsMissing()
+    {
+        var world = KeeperWorld.Create(3, "abc");
+        world.Run(Minute);
+
+        world.SetRole("c", NodeRole.Worker);
+        world.Run(20 * Minute);
+
+        Assert.Equal("a b c", world.Voters);
+        Assert.Empty(world.Reports);
+    }
+
     [Theory]
     [InlineData("no offer")]
     [InlineData("drained")]
