@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Security;
 
@@ -18,6 +19,8 @@ internal static class KnownCertificates
     /// may not have received the new certificate. The label disappears when the node opens a session with the new certificate.
     /// </summary>
     public const string Label = "swarm.ext.v1.former-certificate";
+
+    private static readonly TimeSpan NewNodeTime = TimeSpan.FromSeconds(5);
 
     /// <summary>Checks whether a certificate is the last certificate of a node.</summary>
     /// <param name="issuer">Reads the certificate.</param>
@@ -46,14 +49,28 @@ internal static class KnownCertificates
     /// <summary>Checks whether a peer has a certificate that was issued after the stored certificate of its node.</summary>
     public static bool IsNewer(CertificateIssuer issuer, Node? node, PeerIdentity peer, DateTimeOffset now)
     {
-        if (node?.Certificate is not { Certificate_.IsEmpty: false } stored)
+        if (node?.Certificate is not { } stored || stored.Status?.State == IssuanceStatus.Types.State.Pending)
         {
             return true;
         }
 
+        if (stored.Certificate_.IsEmpty)
+        {
+            // The node has requested a renewal. A former manager can cause this at any time.
+            return peer.NotBefore + ClusterCa.Backdate > node.Meta?.UpdatedAt.ToTime();
+        }
+
+        DateTimeOffset validFrom = issuer.ReadSubject(stored.Certificate_).NotBefore;
+        if (IsIssued(node, peer.CertificateDigest))
+        {
+            return false;
+        }
+
+        // Certificates count whole seconds. A new node can be promoted in its first second, but anybody can renew twice in a second.
+        bool isNewNode = validFrom + ClusterCa.Backdate - node.Meta?.CreatedAt.ToTime() < NewNodeTime;
+
         // A stored time in the future is from a wrong clock, and says nothing about the order.
-        DateTimeOffset issued = issuer.ReadSubject(stored.Certificate_).NotBefore;
-        return !IsIssued(node, peer.CertificateDigest) && (peer.NotBefore >= issued || issued > now);
+        return peer.NotBefore > validFrom || (peer.NotBefore == validFrom && isNewNode) || validFrom > now;
     }
 
     // A manager that became a worker can still have its former certificate.

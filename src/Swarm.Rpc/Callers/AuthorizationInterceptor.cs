@@ -10,7 +10,8 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <remarks>
 /// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
-/// the cluster, and its client must not be revoked. While a client or a manager receives a stream, this is checked again for each message. A manager
+/// the cluster, and its client must not be revoked. This is checked again for each message that a caller sends, and for
+/// each message that a client or a manager receives. A manager
 /// that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
 /// Thread-safe.
 /// </remarks>
@@ -30,25 +31,25 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
         ClientStreamingServerMethod<TRequest, TResponse> continuation
-    )
-    {
-        Authorize(context);
-        return continuation(requestStream, context);
-    }
+    ) => continuation(CheckRequests(requestStream, Authorize(context), context), context);
 
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
         ServerStreamingServerMethod<TRequest, TResponse> continuation
-    ) => continuation(request, CheckMessages(responseStream, Authorize(context), context), context);
+    ) => continuation(request, CheckResponses(responseStream, Authorize(context), context), context);
 
     public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
         DuplexStreamingServerMethod<TRequest, TResponse> continuation
-    ) => continuation(requestStream, CheckMessages(responseStream, Authorize(context), context), context);
+    )
+    {
+        CallerIdentity caller = Authorize(context);
+        return continuation(CheckRequests(requestStream, caller, context), CheckResponses(responseStream, caller, context), context);
+    }
 
     private CallerIdentity Authorize(ServerCallContext context)
     {
@@ -57,8 +58,28 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         return caller;
     }
 
+    // A caller can open a stream, lose its rights, and send its first message only then.
+    private CheckedStreamReader<T> CheckRequests<T>(IAsyncStreamReader<T> requests, CallerIdentity caller, ServerCallContext context)
+    {
+        PeerIdentity peer = getPeer(context);
+        string method = context.Method;
+        string[] managers = authorizer.FindRequiredManagers(caller, method);
+        return new CheckedStreamReader<T>(requests, () =>
+        {
+            authorizer.RequireManagers(managers);
+            if (caller.Role.IsClient())
+            {
+                authorizer.CheckOpenCall(caller, peer);
+            }
+            else if (authorizer.CheckOpenCallOfNode(caller, peer, method) is { } demoted)
+            {
+                context.SetCaller(demoted);
+            }
+        });
+    }
+
     // A stream can stay open for days. The streams of workers end with their sessions.
-    private IServerStreamWriter<T> CheckMessages<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
+    private IServerStreamWriter<T> CheckResponses<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
     {
         string[] managers = authorizer.FindRequiredManagers(caller, context.Method);
         if (managers.Length > 0)
@@ -73,6 +94,19 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
 
         PeerIdentity peer = getPeer(context);
         return new CheckedStreamWriter<T>(responses, () => authorizer.CheckOpenCall(caller, peer));
+    }
+}
+
+/// <summary>Runs a check after each message of a request stream, and at its end. If the check throws, the service gets this error.</summary>
+internal sealed class CheckedStreamReader<T>(IAsyncStreamReader<T> inner, Action check) : IAsyncStreamReader<T>
+{
+    public T Current => inner.Current;
+
+    public async Task<bool> MoveNext(CancellationToken cancellationToken)
+    {
+        bool hasNext = await inner.MoveNext(cancellationToken);
+        check();
+        return hasNext;
     }
 }
 

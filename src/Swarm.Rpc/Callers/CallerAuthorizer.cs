@@ -66,7 +66,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin)
         )
         {
-            if (IsFormerManager(peer, caller, method))
+            if (rules.IsWorker(caller.NodeId))
             {
                 throw NoLongerManager(caller.NodeId);
             }
@@ -125,6 +125,24 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
                 new SwarmException(SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again")
             );
         }
+    }
+
+    /// <summary>Checks whether a node may still send messages in an open call.</summary>
+    /// <returns>The new identity of a member of the consensus that was demoted during the call. Otherwise null.</returns>
+    /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster.</exception>
+    public CallerIdentity? CheckOpenCallOfNode(CallerIdentity node, PeerIdentity peer, string method)
+    {
+        if (node.IsLocal)
+        {
+            return null;
+        }
+
+        if (GetBlock(node.NodeId, node.Role) is { Length: > 0 } problem)
+        {
+            throw new RpcException(Reject(problem));
+        }
+
+        return IsFormerManager(peer, node, method) && IsConsensus(method) ? node with { Role = CallerRole.Worker } : null;
     }
 
     /// <summary>Gets the nodes that must stay managers while a call is open: the node that forwards it, and a caller that needs this role.</summary>

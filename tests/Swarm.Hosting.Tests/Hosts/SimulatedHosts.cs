@@ -255,7 +255,9 @@ internal sealed class SimulatedHosts : IDisposable
         }
         else if (fault.Kind == HostFaultKind.RestoreOlderDirectory)
         {
+            // A manager that forgets an entry must not have been a part of its only majority.
             RunFor(fault.Length);
+            Settle(withSchedule: false);
         }
         else if (fault.Kind == HostFaultKind.CopyOtherDirectory)
         {

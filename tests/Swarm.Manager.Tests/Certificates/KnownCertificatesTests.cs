@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Rpc;
 using Swarm.Security;
 
 namespace Swarm.Manager.Tests.Ca;
@@ -12,6 +14,32 @@ public sealed class KnownCertificatesTests
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, Now);
+
+    [Theory]
+    [InlineData("earlier", 60, false)]
+    [InlineData("same second", 60, false)]
+    [InlineData("same second", 0, true)]
+    [InlineData("later", 60, true)]
+    [InlineData("earlier, during a renewal", 60, false)]
+    [InlineData("later, during a renewal", 60, true)]
+    public void IsNewer_OnlyForACertificateAfterTheStoredOne(string issued, int ageOfNodeInSeconds, bool isNewer)
+    {
+        Node node = Create(issued.EndsWith("renewal", StringComparison.Ordinal) ? ByteString.Empty : Issue());
+        node.Meta = new Meta
+        {
+            CreatedAt = Timestamp.FromDateTimeOffset(Now.AddSeconds(-ageOfNodeInSeconds)),
+            UpdatedAt = Timestamp.FromDateTimeOffset(Now),
+        };
+        int seconds = issued.Split(',')[0] switch
+        {
+            "earlier" => -1,
+            "later" => 1,
+            _ => 0,
+        };
+        var peer = new PeerIdentity(null, DateTimeOffset.MaxValue, "") { NotBefore = Now.AddSeconds(seconds) - ClusterCa.Backdate };
+
+        Assert.Equal(isNewer, KnownCertificates.IsNewer(Issuer, node, peer, Now.AddMinutes(1)));
+    }
 
     [Fact]
     public void RenewedButNotUsed_BothCertificatesAreKnown()

@@ -144,6 +144,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
                 incoming.Write(wire.SnapshotData.Span);
             }
         } while (await chunks.MoveNext(context.CancellationToken));
+        CheckSender(first, context);
         incoming.Complete();
         ConsensusLog.SnapshotReceived(transport.Logger, transport.Peers.Find(first.From)?.NodeId ?? $"{first.From:x}", snapshot.Index);
     }

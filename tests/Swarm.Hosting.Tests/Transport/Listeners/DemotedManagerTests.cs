@@ -14,6 +14,7 @@ public sealed class DemotedManagerTests
         "192.0.2.7:1"
     );
 
+    private readonly RpcServerOptions _rules = new() { IsWorker = static id => id == "demoted" };
     private readonly CallerAuthorizer _authorizer;
 
     public DemotedManagerTests()
@@ -22,11 +23,7 @@ public sealed class DemotedManagerTests
         NodeCredentials leader = ClusterCa
             .Create(OperatingSystemCertificateIssuer.Instance, now)
             .IssueCredentials("leader", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), now);
-        _authorizer = new(
-            new RpcServerOptions { IsWorker = static id => id == "demoted" },
-            new NodeCredentialsSource(leader),
-            TimeProvider.System
-        );
+        _authorizer = new(_rules, new NodeCredentialsSource(leader), TimeProvider.System);
     }
 
     [Theory]
@@ -75,10 +72,54 @@ public sealed class DemotedManagerTests
         Assert.Equal(ends, await Record.ExceptionAsync(() => call.ResponseStream.MoveNext()) is RpcException);
     }
 
+    [Theory]
+    [InlineData("/swarm.ext.v1.Backup/Restore", false, "Unavailable")]
+    [InlineData("/swarm.ext.v1.Backup/Restore", true, "Unavailable")]
+    [InlineData("/swarm.ext.v1.RaftLink/Messages", false, "Worker")]
+    [InlineData("/swarm.ext.v1.RaftLink/Messages", true, "PermissionDenied")]
+    [InlineData("/docker.swarmkit.v1.LogBroker/PublishLogs", true, "PermissionDenied")]
+    public async Task SilentStream_EndsAfterTheDemotionOrRemoval_NoLongerHasTheRightsOfAManager(
+        string name,
+        bool isRemoved,
+        string expected
+    )
+    {
+        var cluster = new TestCluster();
+        var opened = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Method<byte[], byte[]> method = TestCluster.MethodOf(name);
+        CallerRole role = CallerRole.None;
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, async (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> _, ServerCallContext context) =>
+            {
+                opened.SetResult();
+                await requests.MoveNext();
+                role = context.GetCaller().Role;
+            })
+            .Build();
+        await using RpcServer server = await cluster.ServeAsync(options =>
+        {
+            options.RemoteServices = [service];
+            options.IsWorker = _ => opened.Task.IsCompleted && !isRemoved;
+            options.IsBlacklisted = _ => opened.Task.IsCompleted && isRemoved;
+        });
+        var manager = new NodeCredentialsSource(cluster.Issue("manager2", NodeRole.Manager));
+        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Mutual(manager));
+        using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
+        await opened.Task.WaitAsync(TestLimits.Hang);
+
+        await call.RequestStream.CompleteAsync();
+        Exception? error = await Record.ExceptionAsync(() => call.ResponseStream.MoveNext());
+
+        Assert.Equal(expected, error is RpcException rejected ? $"{rejected.StatusCode}" : $"{role}");
+    }
+
     [Fact]
     public void CallForTheConsensus_ForwardedInTheNameOfAManager_IsRejected()
     {
         Metadata headers = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "leader", "cluster"), "192.0.2.1:1");
+
+        _rules.HasNewerCertificate = static _ => true;
 
         Assert.Throws<RpcException>(() => _authorizer.AuthorizeCall(Demoted, "/docker.swarmkit.v1.RaftMembership/Leave", headers));
     }
