@@ -10,7 +10,12 @@ public sealed class SimulatedHostsTests
 
     [Fact]
     public void RandomFaults_DoNoLastingHarm() =>
-        SimulatedScenarios.AssertPass<HostFaultKind>(fast: 2, all: 60, static seed => new HostScenario(seed), failedBefore: [2411, 16540]);
+        SimulatedScenarios.AssertPass<HostFaultKind>(
+            fast: 2,
+            all: 60,
+            static seed => new HostScenario(seed),
+            failedBefore: [2411, 15137, 16540]
+        );
 
     [Fact]
     public void SameSeed_WithAndWithoutLogs_GivesTheSameRun()

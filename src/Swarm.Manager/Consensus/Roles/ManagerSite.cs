@@ -43,18 +43,17 @@ internal sealed class ManagerSite(Node node, string address)
             ? $"{offered} {name.ToUpperInvariant()}"
             : "";
 
-    /// <summary>Checks whether the machine of a node has lost its state directory, and has joined again as another node.</summary>
+    /// <summary>Checks whether the machine of a node is now another node, because it has an empty or an older state directory.</summary>
     /// <param name="former">A node that is DOWN.</param>
     /// <param name="next">A node that is READY.</param>
-    /// <param name="maxOverlap">The maximum time from the join of the next node to the last change of the former node.</param>
+    /// <param name="maxOverlap">The maximum time from the later join of both nodes to the last change of the former node.</param>
     public static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
     {
         // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
-        DateTimeOffset? joined = next.Meta?.CreatedAt.ToTime();
-        return GetMachine(former) is { Length: > 0 } machine
-            && machine == GetMachine(next)
-            && joined > former.Meta?.CreatedAt.ToTime()
-            && former.Meta?.UpdatedAt.ToTime() - joined < maxOverlap;
+        DateTimeOffset? lastChange = former.Meta?.UpdatedAt.ToTime();
+        bool hasOverlappedBriefly =
+            lastChange - next.Meta?.CreatedAt.ToTime() < maxOverlap || lastChange - former.Meta?.CreatedAt.ToTime() < maxOverlap;
+        return GetMachine(former) is { Length: > 0 } machine && machine == GetMachine(next) && hasOverlappedBriefly;
     }
 
     /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>

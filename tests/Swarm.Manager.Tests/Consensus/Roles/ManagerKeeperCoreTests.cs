@@ -231,6 +231,20 @@ public sealed class ManagerKeeperCoreTests
         Assert.Equal("a c n", world.Voters);
     }
 
+    [Fact]
+    public void Machine_ReturnsToItsFormerNode_TheNewerNodeIsRemoved()
+    {
+        var world = KeeperWorld.Create(1, "a", "b");
+        world.Run(10 * Minute);
+        world.Add("n", "host-b:4242", hostname: "b");
+        world.Run(10);
+        world.TurnOff("n");
+
+        world.Run(10);
+
+        Assert.Equal(["Remove n"], world.Changes);
+    }
+
     [Theory]
     [InlineData("host-b:4242", "host-b:4242", "other", 0)]
     [InlineData("host-b:4242", "host-b:4243", "b", 0)]
