@@ -50,7 +50,10 @@ internal static class ManagerExtensions
     /// <exception cref="InvalidOperationException">A dependency of a controller is not registered.</exception>
     public static void CheckControllers(IServiceProvider services)
     {
-        HashSet<string> names = new(OrchestrationControllers.Default().Select(static create => create().Name), StringComparer.Ordinal);
+        HashSet<string> names = new(
+            SwarmManager.GetControllers(new SwarmManagerOptions()).Select(static create => create().Name),
+            StringComparer.Ordinal
+        );
         foreach (ControllerRegistration registration in services.GetServices<ControllerRegistration>())
         {
             string name = registration.Create(services).Name;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Security;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -14,7 +15,10 @@ namespace Swarm.Manager;
 /// <param name="Mailboxes">Creates mailboxes. Also provides the clock.</param>
 /// <param name="Random">Creates seeds. Use it only while the manager is created.</param>
 /// <param name="Loggers">Creates loggers.</param>
-internal sealed record ManagerContext(
+/// <param name="Ids">Creates ids of sessions and subscriptions.</param>
+/// <param name="Issuer">Signs certificates.</param>
+/// <param name="Time">The clock.</param>
+internal record ManagerContext(
     SwarmManagerOptions Options,
     string NodeId,
     StoreWriter Writer,
@@ -22,8 +26,20 @@ internal sealed record ManagerContext(
     StartStopList Parts,
     IMailboxFactory Mailboxes,
     SeededRandom Random,
-    ILoggerFactory Loggers
-);
+    ILoggerFactory Loggers,
+    IIdGenerator Ids,
+    CertificateIssuer Issuer,
+    TimeProvider Time
+)
+{
+    public Mailbox CreateMailbox(string name) => Mailboxes.Create(name);
+
+    public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
+
+    /// <summary>Runs a new reactor in each leadership term of this manager.</summary>
+    public void AddReactor<T>(Mailbox mailbox, Func<IReactor> create) =>
+        Parts.Add(new ReactorRunner(create, Writer, mailbox, CreateLogger<T>()));
+}
 
 /// <summary>
 /// Everything that starts and stops with a manager. The items start, and later stop, in the order in which they were added. So connections

@@ -24,7 +24,7 @@ internal static class OrchestrationControllers
         [
             () => new ServiceRemoval(),
             () => new NodeRemoval(),
-            () => new VersionUpdates(),
+            () => new VersionUpdates(options.Admission),
             () => new JobScheduler(),
             () => new ReplicatedOrchestrator(options),
             () => new GlobalOrchestrator(options),

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Scheduler;
 
 namespace Swarm.Orchestration;
@@ -32,6 +33,10 @@ internal sealed class OrchestrationOptions
     /// <summary>Gets or sets the options for the selection of nodes.</summary>
     /// <value>Default: the same values as in SwarmKit.</value>
     public PlacementOptions Placement { get; set; } = new();
+
+    /// <summary>Gets or sets the rules for the specs that controllers write.</summary>
+    /// <value>Default: the rules of a manager without features.</value>
+    public ServiceAdmission Admission { get; set; } = new([], new ManagerStatusList());
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range. The message contains the name of the option.</exception>

@@ -71,131 +71,63 @@ public sealed class SwarmManager : IAsyncDisposable
         options.Validate();
         bootstrap?.Validate();
         loggers ??= NullLoggerFactory.Instance;
-        (_mailbox, _issuer) = (mailboxes.Create("manager"), issuer);
+        _mailbox = mailboxes.Create("manager");
+        _issuer = issuer;
         var random = new SeededRandom(seed);
-        Func<IController>[] controllers = [.. OrchestrationControllers.Default(options.PlacementPlugins), .. options.Controllers];
-        Writer = new StoreWriter(options.Store, log.Writes, controllers, Box("store"), random.NextUInt64(), Log<StoreWriter>());
-        _dispatcher = new DispatcherService(
-            Writer,
-            options.Dispatcher,
-            Box("dispatcher"),
+        var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
+        Func<IController>[] controllers = GetControllers(options, admission);
+        ILogger storeLogger = loggers.CreateLogger<StoreWriter>();
+        Writer = new StoreWriter(options.Store, log.Writes, controllers, mailboxes.Create("store"), random.NextUInt64(), storeLogger);
+        SecondCluster = new SecondClusterGuard(Writer, _mailbox.Time, loggers.CreateLogger<SwarmManager>());
+
+        var context = new ManagerContext(
+            options,
             nodeId,
-            options.AdvertiseAddress,
+            Writer,
+            ManagerStatuses,
+            _parts,
+            mailboxes,
+            random,
+            loggers,
             ids,
-            random.NextUInt64(),
-            Log<DispatcherService>()
+            issuer,
+            _mailbox.Time
         );
-        _group = log.Connect(new ManagerContext(options, nodeId, Writer, ManagerStatuses, _parts, mailboxes, random, loggers));
+        _dispatcher = CreateDispatcher(context);
+        _group = log.Connect(context);
         options.Ca.AcceptManagers |= _group.CanChange;
-        (TimeProvider time, IExternalAuthority? external) = (_mailbox.Time, options.ExternalAuthority);
-        Func<CancellationToken, Task<StoreView>> read = _group.ReadAsync;
 
-        // The services that start and stop with the manager, in this order.
-        _parts.Add(() => StartDispatcher(nodeId), _dispatcher.DisposeAsync);
-        var nodeCa = _parts.Add(new NodeCaService(Writer, options.Ca, issuer, Box("ca"), Log<NodeCaService>(), external));
-        _parts.Add(new RootRotationManager(Writer, options.Ca, issuer, ManagerStatuses, Box("roots"), Log<RootRotationManager>()));
-        _parts.Add(new NetworkKeyManager(Writer, issuer, Box("network-keys"), Log<NetworkKeyManager>()));
-        var logBroker = _parts.Add(new LogBrokerService(Writer, options.LogBroker, Box("logs"), ids, Log<LogBrokerService>()));
-        var requests = _parts.Add(
-            new NodeRequestsService(Writer, options.NodeRequests, Box("node-requests"), ids, Log<NodeRequestsService>())
-        );
-        var scaling = _parts.Add(new ScalingService(Writer, requests.SetScaledServices, Box("scaling"), Log<ScalingService>()));
-        var watch = _parts.Add(new WatchService(Writer, Box("watch"), read: read));
-        _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
-        _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
-        var gateways = new GatewayService(Writer);
-        Mailbox hosts = Box("hosts");
-        HostKeeper CreateKeeper() => new(Writer, gateways, options.OrderCertificate, hosts, Log<HostKeeper>());
-        _parts.Add(new ReactorRunner(CreateKeeper, Writer, hosts, Log<HostKeeper>()));
-        _group.OnFailure(watch.End);
-        if (options.Managers is { } managers && _group.CanChange)
+        FeatureContext features = CreateFeatureContext(context, admission);
+        AddDispatcher(features);
+        _networks = AddNetworks(features);
+        foreach (ManagerFeature feature in options.EnabledFeatures)
         {
-            _parts.Add(
-                new ManagerKeeper(
-                    managers,
-                    options.ReplacementDelay,
-                    nodeId,
-                    Writer,
-                    ManagerStatuses,
-                    issuer,
-                    Box("manager-keeper"),
-                    Log<SwarmManager>()
-                )
-            );
+            feature.AddTo(features);
         }
 
-        _parts.Add(new ReactorRunner(() => new RestartLog(Log<RestartLog>()), Writer, Box("restart-log"), Log<RestartLog>()));
-
-        foreach (Func<IReactor> create in options.Reactors)
-        {
-            _parts.Add(new ReactorRunner(create, Writer, Box("reactor"), Log<SwarmManager>()));
-        }
-
-        if (bootstrap is not null)
-        {
-            var writer = new BootstrapWriter(bootstrap, Writer, Box("bootstrap"), Log<SwarmManager>());
-            _parts.Add(writer.Start, writer.DisposeAsync);
-        }
-
-        SecondCluster = new SecondClusterGuard(Writer, time, Log<SwarmManager>());
-        var backupLimits = new BackupOptions { MaxEntryBytes = options.Store.MaxEntryBytes };
-        var controlLimits = new ControlServiceOptions { CanChangeManagers = _group.CanChange };
-        PlacementOptions placement = new PlacementOptions().WithPlugins(options.PlacementPlugins);
-        string[] features =
-        [
-            NodeShutdown.Feature,
-            BackupService.Feature,
-            ClientsService.Feature,
-            NetworksService.Feature,
-            .. _group.Features,
-            .. options.Features,
-        ];
-        LocalServices = _group.ToLocalServices(
-            new SecuredServices(
-                this,
-                [
-                    Dispatcher.BindService(_dispatcher),
-                    _dispatcher.UseGroup(_group),
-                    CA.BindService(new CaService(Writer)),
-                    NodeCA.BindService(nodeCa),
-                    LogBroker.BindService(logBroker),
-                    Logs.BindService(new LogsService(logBroker)),
-                    Ext.NodeRequests.BindService(requests),
-                    Ext.Exec.BindService(new ExecService(requests)),
-                    Ext.Usage.BindService(new UsageService(requests)),
-                    Ext.Scaling.BindService(scaling),
-                    Ext.Images.BindService(new ImagesService(requests)),
-                    Control
-                        .BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time))
-                        .With(SecondCluster, new TraceFilter(time)),
-                    ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),
-                    Api.Health.BindService(_health),
-                    Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
-                    Api.Watch.BindService(watch),
-                    Ext.Backup.BindService(
-                        new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())
-                    ),
-                    Ext.Clients.BindService(
-                        new ClientsService(Writer, issuer, time, ManagerStatuses, read, Log<ClientsService>(), external)
-                    ),
-                    Ext.Gateways.BindService(gateways),
-                    Ext.Jobs.BindService(new JobService(Writer, read)),
-                    Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
-                    Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
-                    Ext.Leases.BindService(new LeaseService(Writer, Box("leases"), read)),
-                    _networks.Bind(),
-                    Ext.Peer.BindService(new PeerService(Version, features) { NodeId = nodeId }),
-                    .. options.Services,
-                ]
-            )
-        );
+        AddLeaderParts(features, bootstrap);
+        LocalServices = BindServices(features);
         RemoteServices = _group.ToRemoteServices(LocalServices);
-
-        Mailbox Box(string name) => mailboxes.Create(name);
-        ILogger Log<T>() => loggers.CreateLogger<T>();
     }
 
-    private static string Version =>
+    /// <summary>Gets all features of a manager. Their rules, controllers and parts run in this order.</summary>
+    internal static IReadOnlyList<ManagerFeature> AllFeatures { get; } =
+    [
+        new ControlApiFeature(),
+        new CertificateFeature(),
+        new LogFeature(),
+        new NodeRequestFeature(),
+        new WatchFeature(),
+        new VolumeFeature(),
+        new BackupFeature(),
+        new JobFeature(),
+        new RebalanceFeature(),
+        new LeaseFeature(),
+        new ScalingFeature(),
+        new GatewayFeature(),
+    ];
+
+    internal static string Version =>
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
 
     /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
@@ -349,6 +281,122 @@ public sealed class SwarmManager : IAsyncDisposable
     internal bool HasNewerCertificate(PeerIdentity peer) =>
         !Writer.IsLeading
         && KnownCertificates.IsNewer(_issuer, Writer.Committed.Get<Node>(peer.Subject?.CommonName ?? ""), peer, _mailbox.Time.GetUtcNow());
+
+    /// <summary>Gets a factory for each controller of a manager, in the order in which the writer runs them.</summary>
+    /// <exception cref="ArgumentException">A placement plugin has an invalid name or weight.</exception>
+    internal static Func<IController>[] GetControllers(SwarmManagerOptions options, ServiceAdmission? admission = null)
+    {
+        var orchestration = new OrchestrationOptions();
+        orchestration.Admission = admission ?? orchestration.Admission;
+        return
+        [
+            .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),
+            .. options.EnabledFeatures.SelectMany(static feature => feature.Controllers),
+            .. options.Controllers,
+        ];
+    }
+
+    private static DispatcherService CreateDispatcher(ManagerContext manager) =>
+        new(
+            manager.Writer,
+            manager.Options.Dispatcher,
+            manager.CreateMailbox("dispatcher"),
+            manager.NodeId,
+            manager.Options.AdvertiseAddress,
+            manager.Ids,
+            manager.Random.NextUInt64(),
+            manager.CreateLogger<DispatcherService>()
+        );
+
+    private static void AddLeaderParts(FeatureContext manager, ClusterBootstrap? bootstrap)
+    {
+        SwarmManagerOptions options = manager.Options;
+        ILogger logger = manager.CreateLogger<SwarmManager>();
+        if (options.Managers is { } count && manager.Group.CanChange)
+        {
+            Mailbox mailbox = manager.CreateMailbox("manager-keeper");
+            manager.Parts.Add(
+                new ManagerKeeper(
+                    count,
+                    options.ReplacementDelay,
+                    manager.NodeId,
+                    manager.Writer,
+                    manager.Statuses,
+                    manager.Issuer,
+                    mailbox,
+                    logger
+                )
+            );
+        }
+
+        manager.AddReactor<RestartLog>(manager.CreateMailbox("restart-log"), () => new RestartLog(manager.CreateLogger<RestartLog>()));
+        foreach (Func<IReactor> create in options.Reactors)
+        {
+            manager.AddReactor<SwarmManager>(manager.CreateMailbox("reactor"), create);
+        }
+
+        if (bootstrap is not null)
+        {
+            var writer = new BootstrapWriter(bootstrap, manager.Writer, manager.CreateMailbox("bootstrap"), logger);
+            manager.Parts.Add(writer.Start, writer.DisposeAsync);
+        }
+    }
+
+    private FeatureContext CreateFeatureContext(ManagerContext manager, ServiceAdmission admission)
+    {
+        Mailbox mailbox = manager.CreateMailbox("node-requests");
+        ILogger logger = manager.CreateLogger<NodeRequestsService>();
+        return new FeatureContext(manager)
+        {
+            Group = _group,
+            Admission = admission,
+            SecondCluster = SecondCluster,
+            NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
+        };
+    }
+
+    private void AddDispatcher(FeatureContext manager)
+    {
+        manager.Parts.Add(() => StartDispatcher(manager.NodeId), _dispatcher.DisposeAsync);
+        manager.LeaderServices.Add(Dispatcher.BindService(_dispatcher));
+        manager.LeaderServices.Add(Ext.Departure.BindService(new NodeShutdownService(_dispatcher)));
+        manager.OwnServices.Add(_dispatcher.UseGroup(_group));
+    }
+
+    private NetworksService AddNetworks(FeatureContext manager)
+    {
+        ILogger keyLogger = manager.CreateLogger<NetworkKeyManager>();
+        manager.Parts.Add(new NetworkKeyManager(Writer, _issuer, manager.CreateMailbox("network-keys"), keyLogger));
+
+        ILogger logger = manager.CreateLogger<NetworksService>();
+        var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, manager.CreateMailbox("networks"), logger);
+        manager.Parts.Add(networks);
+        manager.LeaderServices.Add(networks.Bind());
+        manager.LeaderServices.Add(
+            ResourceAllocator.BindService(new ResourceAllocatorService(Writer, manager.Options.MaxNetworkAttachments))
+        );
+        return networks;
+    }
+
+    private ServerServiceDefinition[] BindServices(FeatureContext manager)
+    {
+        string[] capabilities =
+        [
+            NodeShutdown.Feature,
+            .. manager.Options.EnabledFeatures.SelectMany(static feature => feature.Capabilities).Order(StringComparer.Ordinal),
+            NetworksService.Feature,
+            .. _group.Features,
+            .. manager.Options.Features,
+        ];
+        manager.OwnServices.Add(Api.Health.BindService(_health));
+        manager.OwnServices.Add(Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId }));
+        manager.OwnServices.AddRange(manager.Options.Services);
+        return
+        [
+            .. _group.ForwardToLeader(new SecuredServices(this, manager.LeaderServices)),
+            .. new SecuredServices(this, manager.OwnServices),
+        ];
+    }
 
     private void StartDispatcher(string nodeId)
     {

@@ -87,6 +87,9 @@ public sealed class SwarmManagerOptions
     /// </summary>
     public IReadOnlyList<string> Features { get; set; } = [];
 
+    /// <summary>Gets or sets the features of this manager. Default: all. A test removes some.</summary>
+    internal IReadOnlyList<ManagerFeature> EnabledFeatures { get; set; } = SwarmManager.AllFeatures;
+
     /// <summary>Gets or sets the time before a manager that is not reachable is replaced. A simulation varies it.</summary>
     internal TimeSpan ReplacementDelay { get; set; } = ManagerKeeperCore.ChangeDelay;
 

@@ -31,7 +31,7 @@ public sealed class FolderTests
         ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
         ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
         ["Swarm.Hosting"] = new(Shared: ["Identity", "Transport"], Connecting: []),
-        ["Swarm.Manager"] = new(Shared: ["Collections", "Reactors", "Store"], Connecting: []),
+        ["Swarm.Manager"] = new(Shared: ["Admission", "Collections", "Reactors", "Store"], Connecting: []),
         ["Swarm.Rpc"] = new(Shared: ["Callers", "Security"], Connecting: []),
         ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess", "Processes"]),
         ["Swarm.Runtime.Docker"] = new(Shared: ["Engine"], Connecting: ["Tasks"]),
@@ -75,6 +75,33 @@ public sealed class FolderTests
                 .Except(FoldersIn(""))
                 .Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key))))
         );
+
+    [Fact]
+    public void OrchestrationAndControlApi_NameNoTypeOfScalingOrGateways()
+    {
+        static IEnumerable<SyntaxNode> Parse(string file) => CSharpSyntaxTree.ParseText(File.ReadAllText(file)).GetRoot().DescendantNodes();
+
+        string[] features = ["Swarm.Core/Scaling", "Swarm.Core/Gateways", "Swarm.Manager/Scaling", "Swarm.Manager/Gateways"];
+        string[] core = ["Swarm.Manager/Orchestration", "Swarm.Manager/ControlApi", "Swarm.Manager/Admission"];
+        HashSet<string> types =
+        [
+            "ScalingSettings",
+            .. from folder in features
+            from file in RepositoryRoot.Files($"src/{folder}", "*.cs")
+            from type in Parse(file).OfType<BaseTypeDeclarationSyntax>()
+            where type.Parent is BaseNamespaceDeclarationSyntax
+            select type.Identifier.Text,
+        ];
+
+        Assert.Contains("ScaledReplicas", types);
+        AssertNone(
+            from folder in core
+            from file in RepositoryRoot.Files($"src/{folder}", "*.cs")
+            from name in Parse(file).OfType<SimpleNameSyntax>()
+            where types.Contains(name.Identifier.Text)
+            select $"{RepositoryRoot.Relative(file)} names {name}"
+        );
+    }
 
     [Theory]
     [MemberData(nameof(Packages))]

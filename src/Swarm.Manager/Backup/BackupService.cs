@@ -121,7 +121,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
 
             // From this point, the restore continues even if the caller disconnects.
             StoreView state = await _read(context.CancellationToken);
-            var run = new RestoreRun(_writer, set, settings?.Merge ?? false, _options.MaxEntryBytes);
+            var run = new RestoreRun(_writer, _options.Admission, set, settings?.Merge ?? false, _options.MaxEntryBytes);
             RestoreResponse response = await run.ExecuteAsync(state);
             BackupLog.Restored(_logger, DescribeCaller(context), response.Restored, response.Present);
             return response;
@@ -160,7 +160,7 @@ internal static partial class BackupLog
     public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present);
 }
 
-/// <summary>Limits for backup and restore.</summary>
+/// <summary>Options for backup and restore.</summary>
 internal sealed class BackupOptions
 {
     /// <summary>The approximate maximum size of one part of a backup in bytes. A larger object gets its own part.</summary>
@@ -180,6 +180,9 @@ internal sealed class BackupOptions
     /// </summary>
     /// <value>From 1 KiB to 1.5 MiB. Default: 1 MiB.</value>
     public int MaxEntryBytes { get; set; } = 1024 * 1024;
+
+    /// <summary>The rules for restored services. Default: those of all features.</summary>
+    public ServiceAdmission Admission { get; set; } = new(SwarmManager.AllFeatures, new ManagerStatusList());
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

@@ -63,7 +63,7 @@ internal static class RestoreObjects
             : null;
     }
 
-    /// <summary>Creates an object with its original id, content and creation time. Its versions are indexes of the current log.</summary>
+    /// <summary>Creates an object with its original id, content and creation time. It must not be a service.</summary>
     public static void Create(IStoreTransaction tx, IStoreObject o)
     {
         switch (o)
@@ -91,9 +91,8 @@ internal static class RestoreObjects
             case Volume x:
                 tx.Restore(x);
                 break;
-            case Service x:
-                tx.Restore(WithNewVersions(x, tx.EntryIndex));
-                break;
+            default:
+                throw new ArgumentException($"{Describe(o)} cannot be restored here.", nameof(o));
         }
     }
 
@@ -117,14 +116,6 @@ internal static class RestoreObjects
     /// <summary>Returns the kind, name and id of an object, for messages.</summary>
     public static string Describe(IStoreObject o) =>
         $"{o.Kind.ToString().ToLowerInvariant()} {(o.Name.Length > 0 ? o.Name : o.Id)} (id {o.Id})";
-
-    // Versions are log indexes. An index of the old log could refer to a different version in the new log. A job must not do its work again
-    // only because it was restored. The number of its next run shows whether it was complete.
-    private static Service WithNewVersions(Service service, ulong index) =>
-        service
-            .WithJobStatus(service.IsJob() ? JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun()) : null)
-            .WithSpecVersion(new ObjectVersion { Index = index })
-            .WithPreviousSpecVersion(service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 });
 
     private static IStoreObject? Find(IStoreReader state, IStoreObject o) =>
         o switch

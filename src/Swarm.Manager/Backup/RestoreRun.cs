@@ -13,7 +13,7 @@ namespace Swarm.Manager.Backups;
 /// sets a label on the cluster that names the backup. The next entries create the objects, services last. The last entry writes the cluster
 /// settings and removes the label. After an interruption, the same restore can continue. It does not change objects that already exist.
 /// </summary>
-internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge, int maxEntryBytes)
+internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission, RestoreSet set, bool merge, int maxEntryBytes)
 {
     /// <summary>The label of a cluster whose restore is not complete. Its value identifies the backup.</summary>
     public const string UnfinishedLabel = "swarm.restore.unfinished";
@@ -35,7 +35,7 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
 
         RequireRestoreAllowed(state, cluster);
         RequireValidObjects(state, missing);
-        RequireFreeAddresses(state, missing);
+
         bool withSettings = resumes || !merge;
         List<IStoreObject[]> chunks = Chunks(missing);
         int settingsBytes = withSettings ? cluster.CalculateSize() + (set.Settings?.CalculateSize() ?? 0) : 0;
@@ -86,13 +86,12 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
                 RequireRestoreAllowed(tx, cluster);
             }
 
-            RequireFreeAddresses(tx, objects);
             ulong made = 0;
             foreach (IStoreObject o in objects)
             {
                 if (!RestoreObjects.Exists(tx, o))
                 {
-                    RestoreObjects.Create(tx, o);
+                    Create(tx, o);
                     made++;
                 }
             }
@@ -106,6 +105,20 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
 
             return _ => made;
         });
+
+    private void Create(IStoreTransaction tx, IStoreObject restored)
+    {
+        if (restored is Service service)
+        {
+            admission.Write(tx, ToChange(service));
+        }
+        else
+        {
+            RestoreObjects.Create(tx, restored);
+        }
+    }
+
+    private SpecRequest ToChange(Service service) => new(SpecCause.Restore, service, service.Spec) { Backup = set.State };
 
     // Splits the objects into chunks that fit into one log entry. The order does not change, so services are last.
     private List<IStoreObject[]> Chunks(IStoreObject[] objects)
@@ -179,7 +192,7 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             .Select(o => RestoreObjects.FindReplaced(state, o))
             .OfType<Network>()
             .Select(static n => new StoreAction { Action = StoreActionKind.StoreActionRemove, Network = n });
-        state.Apply(
+        StoreView merged = state.Apply(
             state.Index + 1,
             new InternalRaftRequest { Action = { removals.Concat(missing.Select(RestoreObjects.ToAction)) } },
             out string? rejection
@@ -191,19 +204,26 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
                 $"the backup cannot be added to this cluster: {rejection}. Nothing was restored"
             );
         }
+
+        foreach (Service service in missing.OfType<Service>())
+        {
+            RequireAdmitted(merged, service);
+        }
     }
 
-    // Earlier versions accepted services with the same address. So the services of the backup are not compared with each other.
-    private void RequireFreeAddresses(IStoreReader state, IStoreObject[] objects)
+    private void RequireAdmitted(StoreView merged, Service service)
     {
-        HashSet<string> inBackup = new(set.Objects.OfType<Service>().Select(static s => s.Id), StringComparer.Ordinal);
-        IEnumerable<Service> others = state.All<Service>().Where(s => !inBackup.Contains(s.Id));
-        if (GatewayAddresses.FindShared(objects.OfType<Service>(), others).FirstOrDefault() is { Address: not null } shared)
+        try
+        {
+            admission.Admit(merged, ToChange(service));
+        }
+        catch (SwarmException e)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"service {shared.Added} of the backup needs {shared.Address}, but service {shared.Existing} is already published there. "
-                    + $"Change the host name or path of {shared.Existing} first, or restore into a new cluster"
+                $"service {service.Spec.Annotations.Name} of the backup does not fit into this cluster ({e.Message}). "
+                    + "Change this cluster first, or restore into a new cluster. Nothing was restored",
+                e
             );
         }
     }

@@ -19,6 +19,9 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
     /// <summary>The objects to create. Each object comes after the objects that it refers to.</summary>
     public IReadOnlyList<IStoreObject> Objects { get; private set; } = [];
 
+    /// <summary>The same objects, as the state of a store.</summary>
+    public StoreView? State { get; private set; }
+
     /// <summary>The cluster settings. Null if the backup contains none.</summary>
     public ClusterSpec? Settings { get; private set; }
 
@@ -72,7 +75,8 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
         content.Services.AddRange(_objects.OfType<Service>());
         try
         {
-            Objects = [.. BackupContent.GetObjects(StoreView.FromSnapshot(_check.Head!.Index, content))];
+            State = StoreView.FromSnapshot(_check.Head!.Index, content);
+            Objects = [.. BackupContent.GetObjects(State)];
         }
         catch (SwarmException e)
         {

@@ -51,8 +51,8 @@ internal interface IManagerGroup
     /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Prepares services for callers on this machine. If this manager is not the leader, calls go to the leader.</summary>
-    IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services);
+    /// <summary>Prepares the services that only the leader executes. If this manager is not the leader, calls go to the leader.</summary>
+    IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services);
 
     /// <summary>Adds the services that only other managers use.</summary>
     IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices);

@@ -78,7 +78,7 @@ internal sealed class OnlyManager : IManagerGroup, IManagerMembership
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => Task.FromResult(_context.Writer.Committed);
 
-    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => services;
+    public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) => services;
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) => localServices;
 

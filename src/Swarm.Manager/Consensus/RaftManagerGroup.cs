@@ -138,8 +138,11 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
-    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) =>
-        _forwarding.WrapAll([.. services, RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))]);
+    public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) =>
+        [
+            .. services.Select(_forwarding.Wrap),
+            _forwarding.Wrap(RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))),
+        ];
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
         [

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.ControlApi;
+using Swarm.Rpc;
 using Swarm.Security;
 using Swarm.Store;
 using static Swarm.Manager.ControlApi.RequestedObjects;
@@ -28,6 +29,7 @@ internal sealed class ControlService : Control.ControlBase
     private readonly ManagerStatusList _managers;
     private readonly StateReader _state;
     private readonly RootChanges _roots;
+    private readonly ServiceAdmission _admission;
 
     /// <summary>Creates the service.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -57,6 +59,7 @@ internal sealed class ControlService : Control.ControlBase
         _managers = managers ?? new ManagerStatusList();
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
         _roots = new RootChanges(issuer, new ExternalSigner(external, issuer), time ?? TimeProvider.System);
+        _admission = new ServiceAdmission(_options.Features, _managers);
         _options.Validate();
     }
 
@@ -79,8 +82,7 @@ internal sealed class ControlService : Control.ControlBase
             {
                 Node stored = ReadForUpdate<Node>(tx, request.NodeId, request.NodeVersion);
                 NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _options.CanChangeManagers, _managers.Members);
-                GatewayChecks.Check(tx, context, request.Spec, stored);
-                return Update(tx, stored.WithSpec(request.Spec));
+                return Update(tx, context, stored.WithSpec(request.Spec));
             },
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) },
             request.NodeId
@@ -124,13 +126,7 @@ internal sealed class ControlService : Control.ControlBase
         SpecValidator.Validate(request.Spec);
         return WriteAsync(
             context,
-            tx =>
-            {
-                PortChecks.RequireUnreserved(tx, _managers.Members, request.Spec, stored: null);
-                GatewayChecks.Check(tx, context, request.Spec, stored: null);
-                ScalingSettings.RequireKnownLabels(request.Spec, stored: null);
-                return ServiceCommands.Create(tx, request.Spec);
-            },
+            tx => _admission.Write(tx, new SpecRequest(SpecCause.Create, new Service(), request.Spec) { Caller = context.FindCaller() }).Id,
             static (Service o) => new CreateServiceResponse { Service = o }
         );
     }
@@ -152,12 +148,9 @@ internal sealed class ControlService : Control.ControlBase
                 // SwarmKit checks the name before the version, and clients compare the error.
                 string name = Read<Service>(tx, request.ServiceId).Spec.Annotations.Name;
                 ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
-                Service stored = ReadForUpdate<Service>(tx, request.ServiceId, request.ServiceVersion);
-                ScalingSettings.RequireKnownLabels(rollback ? stored.Spec : request.Spec, stored.Spec);
-                Service updated = rollback ? ServiceCommands.RollBack(tx, stored) : ServiceCommands.Update(tx, stored, request.Spec);
-                PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
-                GatewayChecks.Check(tx, context, updated.Spec, stored);
-                return Update(tx, updated);
+                Service stored = ReadServiceForUpdate(tx, request.ServiceId, request.ServiceVersion);
+                SpecRequest change = rollback ? Rollbacks.ToPrevious(stored) : new SpecRequest(SpecCause.Update, stored, request.Spec);
+                return _admission.Write(tx, change with { Caller = context.FindCaller() }).Id;
             },
             static (Service o) => new UpdateServiceResponse { Service = o },
             request.ServiceId,
@@ -234,10 +227,10 @@ internal sealed class ControlService : Control.ControlBase
                     throw new SwarmException(SwarmErrorCode.Aborted, "the cluster changed during this request. Try again");
                 }
 
-                GatewayChecks.Check(tx, context, request.Spec, stored);
                 Cluster changed = ClusterCommands.Change(stored, request.Spec, root, worker, manager, tx.Now.ToDateTimeOffset());
                 return Update(
                     tx,
+                    context,
                     changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock))
                 );
             },
@@ -271,8 +264,8 @@ internal sealed class ControlService : Control.ControlBase
             tx =>
             {
                 Secret stored = ReadForUpdate<Secret>(tx, request.SecretId, request.SecretVersion);
-                GatewayChecks.Check(tx, context, stored);
-                return Update(tx, SecretAndConfigCommands.Update(stored, request.Spec!));
+
+                return Update(tx, context, SecretAndConfigCommands.Update(stored, request.Spec!));
             },
             static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) },
             request.SecretId
@@ -280,11 +273,7 @@ internal sealed class ControlService : Control.ControlBase
     }
 
     public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
-        RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, (tx, secret) =>
-        {
-            GatewayChecks.Check(tx, context, secret);
-            SecretAndConfigCommands.Remove(tx, secret);
-        });
+        RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, SecretAndConfigCommands.Remove);
 
     public override async Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context) =>
         new() { Config = Read<Config>(await StateAsync(context), request.ConfigId) };
@@ -311,6 +300,7 @@ internal sealed class ControlService : Control.ControlBase
             tx =>
                 Update(
                     tx,
+                    context,
                     SecretAndConfigCommands.Update(ReadForUpdate<Config>(tx, request.ConfigId, request.ConfigVersion), request.Spec!)
                 ),
             static (Config o) => new UpdateConfigResponse { Config = o },
@@ -370,7 +360,12 @@ internal sealed class ControlService : Control.ControlBase
         RequireId<Resource>(request.ResourceId);
         return WriteAsync(
             context,
-            tx => Update(tx, ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)),
+            tx =>
+                Update(
+                    tx,
+                    context,
+                    ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)
+                ),
             static (Resource o) => new UpdateResourceResponse { Resource = o },
             request.ResourceId
         );
@@ -401,7 +396,12 @@ internal sealed class ControlService : Control.ControlBase
         SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Volume>());
         return WriteAsync(
             context,
-            tx => Update(tx, VolumeCommands.Update(ReadForUpdate<Volume>(tx, request.VolumeId, request.VolumeVersion), request.Spec!)),
+            tx =>
+                Update(
+                    tx,
+                    context,
+                    VolumeCommands.Update(ReadForUpdate<Volume>(tx, request.VolumeId, request.VolumeVersion), request.Spec!)
+                ),
             static (Volume o) => new UpdateVolumeResponse { Volume = o },
             request.VolumeId
         );
@@ -421,11 +421,27 @@ internal sealed class ControlService : Control.ControlBase
         return id;
     }
 
-    private static string Update<T>(IStoreTransaction tx, T changed)
+    private string Update<T>(IStoreTransaction tx, ServerCallContext context, T changed)
         where T : class, IStoreObject
     {
+        CheckWithFeatures(tx, context, tx.Get<T>(changed.Id)!, changed);
         tx.Update(changed);
         return changed.Id;
+    }
+
+    private void CheckWithFeatures(IStoreReader state, ServerCallContext context, IStoreObject stored, IStoreObject? changed)
+    {
+        foreach (ManagerFeature feature in _options.Features)
+        {
+            feature.CheckRequest(state, context.FindCaller(), stored, changed);
+        }
+    }
+
+    private Service ReadServiceForUpdate(IStoreReader state, string id, ObjectVersion? version)
+    {
+        Service stored = Read<Service>(state, id);
+        bool isCurrent = version is not null && _options.Features.Any(f => f.HasMadeAllChanges(state, stored, since: version.Index));
+        return isCurrent ? stored : ReadForUpdate<Service>(state, id, version);
     }
 
     // The write returns the id of its object. The response contains this object after its log entry was committed. If a later command in
@@ -464,6 +480,7 @@ internal sealed class ControlService : Control.ControlBase
         return SubmitAsync<TResponse>(name, context, tx =>
         {
             T stored = Read<T>(tx, id);
+            CheckWithFeatures(tx, context, stored, changed: null);
             remove(tx, stored);
             changes.Add(tx, stored, null);
             return static _ => new TResponse();

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Limits of the control API.</summary>
+/// <summary>Options of the control API.</summary>
 internal sealed class ControlServiceOptions
 {
     /// <summary>
@@ -18,6 +18,9 @@ internal sealed class ControlServiceOptions
     /// these requests fail with <see cref="SwarmErrorCode.FailedPrecondition"/>.
     /// </summary>
     public bool CanChangeManagers { get; set; }
+
+    /// <summary>The features whose rules apply to the requests. Default: all.</summary>
+    public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.AllFeatures;
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

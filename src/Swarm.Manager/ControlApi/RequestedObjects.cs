@@ -30,10 +30,7 @@ internal static class RequestedObjects
     {
         T stored = Read<T>(state, id);
         ControlRules.ObjectVersion.Require(version is not null, KindOf<T>());
-        ControlRules.ObjectSequence.Require(
-            stored.Meta?.Version?.Index == version!.Index
-                || (stored is Service service && ScalingWrite.HasOnlyScaledSince(state, service, version.Index))
-        );
+        ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == version!.Index);
         return stored;
     }
 

@@ -26,11 +26,7 @@ internal static class SecretAndConfigCommands
 
     public static void Remove(IStoreTransaction tx, Secret stored)
     {
-        RequireUnused(
-            tx.ServicesBySecret(stored.Id).Concat(GatewayChecks.FindUsers(tx, stored)),
-            "secret",
-            stored.Spec?.Annotations?.Name ?? ""
-        );
+        ServiceReferences.RequireUnused(tx.ServicesBySecret(stored.Id), "secret", stored.Spec?.Annotations?.Name ?? "");
 
         // Without its secrets, a volume can no longer be attached to a node, and its data would be lost.
         Volume? volume = tx.All<Volume>().FirstOrDefault(v => v.Spec?.Secrets.Any(s => s.Secret == stored.Id) == true);
@@ -40,7 +36,7 @@ internal static class SecretAndConfigCommands
 
     public static void Remove(IStoreTransaction tx, Config stored)
     {
-        RequireUnused(tx.ServicesByConfig(stored.Id), "config", stored.Spec?.Annotations?.Name ?? "");
+        ServiceReferences.RequireUnused(tx.ServicesByConfig(stored.Id), "config", stored.Spec?.Annotations?.Name ?? "");
         tx.Remove<Config>(stored.Id);
     }
 
@@ -58,11 +54,5 @@ internal static class SecretAndConfigCommands
             DataVersion.NumberLabel
         );
         return stored.WithLabels(desired!.Labels);
-    }
-
-    private static void RequireUnused(IEnumerable<Service> users, string kind, string name)
-    {
-        string[] names = [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id).Distinct().Order(StringComparer.Ordinal)];
-        ControlRules.DataInUse.Require(names.Length == 0, kind, name, names.Length == 1 ? "service" : "services", string.Join(", ", names));
     }
 }

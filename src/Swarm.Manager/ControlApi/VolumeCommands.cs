@@ -15,7 +15,7 @@ internal static class VolumeCommands
         RequestedObjects.RequireFreeName<Volume>(tx, spec.Annotations.Name);
         string[] missing = [.. spec.Secrets.Select(static s => s.Secret).Where(id => tx.Get<Secret>(id) is null)];
         ControlRules.SecretFound.Require(missing.Length == 0, string.Join(", ", missing));
-        GatewayChecks.RequireNoKeys(spec.Secrets.Select(s => tx.Get<Secret>(s.Secret)!));
+        ServiceReferences.RequireNoKeys(spec.Secrets.Select(s => tx.Get<Secret>(s.Secret)!));
         Secret? driven = spec.Secrets.Select(s => tx.Get<Secret>(s.Secret)).FirstOrDefault(static s => s?.Spec?.Driver is not null);
         ControlRules.VolumeSecretDriver.Require(driven is null, driven?.Spec?.Annotations?.Name);
         string id = tx.Ids.NewId();

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
@@ -49,7 +50,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
     // An update pauses because its new tasks fail. More of them would not help a service that scales up, so it gets tasks with the old spec.
     // They need the same networks and ports, because the service has addresses only for its current spec.
     private static ClusterTask? FindWorkingTask(Service service, IStoreReader head) =>
-        !UpdateRules.IsPaused(service) || ScaledReplicas.FindRange(service.Spec) is null
+        !UpdateRules.IsPaused(service) || !service.Spec.HasChosenReplicas()
             ? null
             : head.TasksByService(service.Id)
                 .FirstOrDefault(task =>

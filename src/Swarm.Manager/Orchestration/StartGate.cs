@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
@@ -67,7 +68,7 @@ internal static class StartGate
         }
 
         // A service that has scaled to zero starts for its first client.
-        if (!mustComplete && service.Spec?.Replicated is { Replicas: 0 } && ScaledReplicas.FindRange(service.Spec) is not null)
+        if (!mustComplete && service.Spec?.Replicated is { Replicas: 0 } && service.Spec.HasChosenReplicas())
         {
             return true;
         }

@@ -13,16 +13,19 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
 {
     private readonly ScalingCore _core;
     private readonly Reactor _reactor;
+    private readonly ServiceAdmission _admission;
     private readonly Action<ScaledServices?> _publish;
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
+    /// <param name="admission">Writes the new numbers of replicas.</param>
     /// <param name="publish">Sends the list of the services that scale to all nodes.</param>
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="logger">Receives the decisions and the problems.</param>
-    public ScalingService(StoreWriter writer, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
+    public ScalingService(StoreWriter writer, ServiceAdmission admission, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
     {
+        _admission = admission;
         (_core, _publish, _logger) = (new ScalingCore(() => writer.Committed), publish, logger);
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
     }
@@ -56,7 +59,7 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
         string name = write.Service.Spec.Annotations.Name;
         _reactor.Post(
             "scaling",
-            tx => isWritten = write.Apply(tx),
+            tx => isWritten = write.Apply(tx, _admission),
             (error, now) =>
             {
                 isWritten &= error is null;

@@ -28,7 +28,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
 
     /// <summary>Writes the change.</summary>
     /// <returns>False if there is nothing to write, for example because a user has changed the service since the decision.</returns>
-    public bool Apply(IStoreTransaction tx)
+    public bool Apply(IStoreTransaction tx, ServiceAdmission admission)
     {
         if (tx.Get<Service>(Service.Id) is not { } stored || !Equals(stored.SpecVersion, Service.SpecVersion))
         {
@@ -50,7 +50,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
                 status.Decisions.RemoveAt(0);
             }
 
-            tx.Update(stored.WithSpec(ScaledReplicas.WithChosen(stored.Spec, Decision.ToReplicas)));
+            admission.Write(tx, new SpecRequest(SpecCause.Scaling, stored, ScaledReplicas.WithChosen(stored.Spec, Decision.ToReplicas)));
         }
         else if (Problem is not null && Problem.Kind != status.ProblemKind)
         {

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration.Versions;
 
 /// <summary>
-/// Removes the oldest revisions of each service beyond the limit, and all revisions and scaling decisions of removed services. Not thread-safe.
+/// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
 /// </summary>
 internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 {
@@ -58,7 +58,7 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
         ];
         if (head.Get<Service>(serviceId) is not { } service)
         {
-            return head.GetByName<Resource>(ScalingRecords.GetName(serviceId)) is { } scaling ? [.. all, scaling] : all;
+            return all;
         }
 
         int excess = all.Count - options.MaxServiceRevisions;
@@ -79,10 +79,7 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 
     private void Enqueue(Resource resource)
     {
-        if (
-            (resource.Kind == ServiceRevisions.Kind ? ServiceRevisions.GetServiceId(resource) : ScalingRecords.GetServiceId(resource)) is
-            { } serviceId
-        )
+        if (resource.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(resource) is { } serviceId)
         {
             _services.Add(serviceId);
         }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Manager;
+using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
 
@@ -15,7 +17,7 @@ namespace Swarm.Orchestration.Versions;
 /// the service keeps its old version until there is a newer one. This controller must run before the orchestrators: then a new service gets
 /// the latest version before its first task is created.
 /// </remarks>
-internal sealed class VersionUpdates : IController
+internal sealed class VersionUpdates(ServiceAdmission admission) : IController
 {
     private readonly WorkQueue<string> _services = new();
 
@@ -55,7 +57,7 @@ internal sealed class VersionUpdates : IController
     }
 
     // Returns false if the controller cannot write more in this turn.
-    private static bool Update(IControllerContext context, string id)
+    private bool Update(IControllerContext context, string id)
     {
         if (context.Head.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(context.Head, service) is null)
         {
@@ -77,27 +79,42 @@ internal sealed class VersionUpdates : IController
     }
 
     // Returns false if the service must be updated in the next log entry.
-    private static bool TryUpdate(IStoreTransaction tx, string id)
+    private bool TryUpdate(IStoreTransaction tx, string id)
     {
         if (tx.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(tx, service) is not { } spec)
         {
             return true;
         }
 
-        if (service.PreviousSpec is null && !tx.TasksByService(id).Any())
-        {
-            tx.Update(service.WithSpec(spec)); // The service is new. It has nothing to update.
-            return true;
-        }
-
         // The version of a spec is the index of its log entry. Two specs of a service must not have the same version.
-        if (service.SpecVersion?.Index == tx.EntryIndex)
+        if (service.SpecVersion?.Index == tx.EntryIndex && !SpecVersions.IsNew(tx, service))
         {
             return false;
         }
 
-        tx.Update(RevisionHistory.ChangeSpec(tx, service, spec));
+        if (!admission.TryWrite(tx, new SpecRequest(SpecCause.NewVersion, service, spec), out string? reason))
+        {
+            Pause(tx, service, $"update paused, because the service cannot use a new version: {reason}");
+        }
+
         return true;
+    }
+
+    // An update in progress continues. Its end changes the service, which causes the next attempt.
+    private static void Pause(IStoreTransaction tx, Service service, string message)
+    {
+        if (UpdateRules.IsActive(service) || service.UpdateStatus?.Message == message)
+        {
+            return;
+        }
+
+        var status = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.Paused,
+            StartedAt = tx.Now,
+            Message = message,
+        };
+        tx.Update(service.WithUpdateStatus(status));
     }
 
     private void ServiceChanged(Service? before, Service? after)

@@ -52,7 +52,7 @@ internal sealed class TestManager : IAsyncDisposable
                 CA.BindService(new CaService(Writer)),
                 Watch.BindService(_watch),
                 Api.Ext.Backup.BindService(new BackupService(Writer, Time, "test 1.0", options: backups)),
-                Api.Ext.Revisions.BindService(new RevisionService(Writer, new ManagerStatusList())),
+                Api.Ext.Revisions.BindService(new RevisionService(Writer, Admission)),
                 Api.Ext.Rebalancing.BindService(new RebalanceService(Writer, Time)),
                 Api.Ext.Images.BindService(Images),
                 .. others ?? [],
@@ -80,6 +80,8 @@ internal sealed class TestManager : IAsyncDisposable
     public JumpingTime Time { get; } = new(Now);
 
     public StoreWriter Writer { get; }
+
+    public ServiceAdmission Admission { get; } = new(SwarmManager.AllFeatures, new ManagerStatusList());
 
     /// <summary>Gets the images of the nodes.</summary>
     public NodeImages Images { get; } = new();

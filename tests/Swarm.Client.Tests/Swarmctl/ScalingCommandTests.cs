@@ -85,9 +85,7 @@ public sealed class ScalingCommandTests : IDisposable
         for (int i = 0; i < repetitions; i++)
         {
             // "docker stack deploy" also writes a spec that has not changed.
-            await manager.WriteAsync(tx =>
-                tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), Web(manager).Spec.Clone()))
-            );
+            await UpdateAsync(manager, Web(manager).Spec.Clone());
         }
 
         Assert.Equal(0, (await CtlAsync(manager, "service scale web=3")).Exit);
@@ -145,11 +143,7 @@ public sealed class ScalingCommandTests : IDisposable
         {
             // The docker command sends the spec of the file, without the labels of the managers.
             sent.Task.Container.Image = image;
-            await (
-                isRaw
-                    ? manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), sent)))
-                    : DeployAsync(image, 3, label)
-            );
+            await (isRaw ? UpdateAsync(manager, sent) : DeployAsync(image, 3, label));
             Assert.Equal((image, replicas, range), Read());
             string why = (await CtlAsync(manager, "service why st_web")).Output;
             Assert.Equal(
@@ -203,6 +197,9 @@ public sealed class ScalingCommandTests : IDisposable
 
     private static Service Web(TestManager manager) => manager.Writer.Committed.All<Service>().Single();
 
+    private static Task UpdateAsync(TestManager manager, ServiceSpec spec) =>
+        manager.WriteAsync(tx => manager.Admission.Write(tx, new SpecRequest(SpecCause.Update, Web(manager), spec)));
+
     private static Task DecideAsync(TestManager manager, ulong from, ulong to) =>
         manager.WriteAsync(tx =>
             Assert.True(
@@ -215,7 +212,7 @@ public sealed class ScalingCommandTests : IDisposable
                         Reason = "much load",
                     },
                     null
-                ).Apply(tx)
+                ).Apply(tx, manager.Admission)
             )
         );
 }

@@ -345,7 +345,7 @@ public sealed class BackupServiceTests
             to,
             await from.SaveAsync(),
             SwarmErrorCode.FailedPrecondition,
-            "shop of the backup needs shop.example/api, but service own is",
+            "shop of the backup does not fit into this cluster (service own is already published at shop.example/API",
             merge: true
         );
 

@@ -218,15 +218,15 @@ internal sealed class ReplicatedStores
             Health.SetCheck(HealthService.ControlApi, () => Forwarding.HasLeader);
             on.Listen(
                 $"host{id}:4242",
-                Forwarding.WrapAll([
+                [
                     .. new RaftReceiver(Table, transport, () => Node).Bind(),
-                    RaftMembership.BindService(new RaftMembershipService(Group, Table)),
-                    Control.BindService(new ControlService(Writer, group._issuer, read: group._reads(this))),
+                    Forwarding.Wrap(RaftMembership.BindService(new RaftMembershipService(Group, Table))),
+                    Forwarding.Wrap(Control.BindService(new ControlService(Writer, group._issuer, read: group._reads(this)))),
                     Api.Health.BindService(Health),
-                    Api.Ext.Leases.BindService(new LeaseService(Writer, Host.Create("leases"), Proposer.ReadAsync)),
+                    Forwarding.Wrap(Api.Ext.Leases.BindService(new LeaseService(Writer, Host.Create("leases"), Proposer.ReadAsync))),
                     Api.Ext.Peer.BindService(new PeerService("", [RaftTransport.LinkFeature])),
-                    .. group._services(this),
-                ]),
+                    .. group._services(this).Select(Forwarding.Wrap),
+                ],
                 credentials,
                 rpc
             );

@@ -85,7 +85,7 @@ public sealed class ClusterPortRuleTests
             )
         );
         await ControlRules.PortManager.RejectsAsync(() =>
-            new RevisionService(harness.Writer, harness.Roster).RollBack(
+            new RevisionService(harness.Writer, harness.Admission).RollBack(
                 new RollBackToRevisionRequest
                 {
                     ServiceId = service.Id,

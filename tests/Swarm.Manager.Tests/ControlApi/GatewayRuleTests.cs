@@ -32,11 +32,9 @@ public sealed class GatewayRuleTests
         Node node = await CallAsWorkerAsync(harness);
         var spec = new NodeSpec { Annotations = new Annotations { Labels = { [GatewayLabels.NodeLabel] = "true" } } };
 
-        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.CreateServiceAsync(Published("bank", "bank.example")));
-        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
-            harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels.Clear())
-        );
-        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+        await GatewayRules.Administrator.RejectsAsync(() => harness.CreateServiceAsync(Published("bank", "bank.example")));
+        await GatewayRules.Administrator.RejectsAsync(() => harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels.Clear()));
+        await GatewayRules.Administrator.RejectsAsync(() =>
             harness.Control.UpdateNode(
                 new UpdateNodeRequest
                 {
@@ -47,7 +45,7 @@ public sealed class GatewayRuleTests
                 harness.Context
             )
         );
-        await ControlRules.GatewayAdministrator.RejectsAsync(() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "https://ca.example"));
+        await GatewayRules.Administrator.RejectsAsync(() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "https://ca.example"));
     }
 
     [Fact]
@@ -60,10 +58,8 @@ public sealed class GatewayRuleTests
         Secret secret = harness.State.All<Secret>().Single();
         await CallAsWorkerAsync(harness);
 
-        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
-            harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context)
-        );
-        await ControlRules.GatewayAdministrator.RejectsAsync(() =>
+        await GatewayRules.Administrator.RejectsAsync(() => harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context));
+        await GatewayRules.Administrator.RejectsAsync(() =>
             harness.Control.UpdateSecret(
                 new()
                 {
@@ -151,7 +147,7 @@ public sealed class GatewayRuleTests
 
         foreach ((Func<Task> call, string text) in cases)
         {
-            Assert.Contains(text, (await ControlRules.GatewaySetting.RejectsAsync(call)).Message, StringComparison.Ordinal);
+            Assert.Contains(text, (await GatewayRules.Setting.RejectsAsync(call)).Message, StringComparison.Ordinal);
         }
     }
 
@@ -191,14 +187,14 @@ public sealed class GatewayRuleTests
         await harness.CreateServiceAsync(Published("shop", "shop.example"));
         Service api = await harness.CreateServiceAsync(Published("api", "shop.example", GatewayLabels.Path, "/api"));
 
-        var error = await ControlRules.HostTaken.RejectsAsync(() =>
+        var error = await GatewayRules.HostTaken.RejectsAsync(() =>
             harness.CreateServiceAsync(Published("copy", "new.example,Shop.example"))
         );
-        await ControlRules.HostTaken.RejectsAsync(() =>
+        await GatewayRules.HostTaken.RejectsAsync(() =>
             harness.UpdateServiceAsync(api, static s => s.Annotations.Labels[GatewayLabels.Path] = "/")
         );
         await harness.CreateServiceAsync(Published("books", "xn--bcher-kva.example"));
-        await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "B\u00dccher.example")));
+        await GatewayRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "B\u00dccher.example")));
 
         Assert.StartsWith("service shop is already published at shop.example: ", error.Message, StringComparison.Ordinal);
     }

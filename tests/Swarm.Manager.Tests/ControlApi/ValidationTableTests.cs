@@ -13,7 +13,7 @@ namespace Swarm.Manager.Tests.ControlApi;
 /// </summary>
 public sealed partial class ValidationTableTests
 {
-    private static readonly Type[] _classes = [typeof(ControlRules), typeof(SpecRules)];
+    private static readonly Type[] _classes = [typeof(ControlRules), typeof(GatewayRules), typeof(SpecRules)];
 
     private static readonly SpecRule[] _rules =
     [

@@ -210,6 +210,6 @@ public sealed class VersionRuleTests
             ServiceVersion = service.Meta.Version.Index,
             Revision = revision,
         };
-        return (await new RevisionService(harness.Writer, harness.Roster).RollBack(request, harness.Context)).Service;
+        return (await new RevisionService(harness.Writer, harness.Admission).RollBack(request, harness.Context)).Service;
     }
 }

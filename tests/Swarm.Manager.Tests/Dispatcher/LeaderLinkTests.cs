@@ -85,7 +85,7 @@ public sealed class LeaderLinkTests
 
         public Task WaitForVoteAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
-        public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => throw new NotSupportedException();
+        public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) => throw new NotSupportedException();
 
         public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
             localServices;

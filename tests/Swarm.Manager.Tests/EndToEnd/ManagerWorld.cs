@@ -23,7 +23,12 @@ internal sealed class ManagerWorld
     private readonly List<FakeNode> _fakes = [];
     private int _nodes;
 
-    public ManagerWorld(ulong seed = 1, Func<Mailbox, IProposer>? proposer = null, bool start = true)
+    public ManagerWorld(
+        ulong seed = 1,
+        Func<Mailbox, IProposer>? proposer = null,
+        bool start = true,
+        IReadOnlyList<ManagerFeature>? features = null
+    )
     {
         Loop = new SimulationLoop(seed);
         _random = Loop.ForkRandom();
@@ -38,6 +43,7 @@ internal sealed class ManagerWorld
             new SwarmManagerOptions
             {
                 AdvertiseAddress = Address,
+                EnabledFeatures = features ?? SwarmManager.AllFeatures,
                 Ca = new CaOptions { AcceptManagers = true },
                 Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             },

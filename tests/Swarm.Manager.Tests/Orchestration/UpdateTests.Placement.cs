@@ -44,26 +44,6 @@ public sealed partial class UpdateTests
         );
     }
 
-    [Theory]
-    [InlineData("old.example", "new.example")]
-    [InlineData("other.example", "old.example")]
-    public void Update_Rollback_RestoresTheHostName_OnlyIfItIsFree(string ofOther, string expected)
-    {
-        static ServiceSpec WithHost(ServiceSpec spec, string host) =>
-            spec.WithAnnotations(spec.Annotations.WithLabels([new(GatewayLabels.Host, host)]));
-        string id = Start(3, static c => c.FailureAction = FailureAction.Rollback);
-        _world.UpdateService(id, static s => WithHost(s, "old.example"));
-        _world.Advance(60);
-        _world.CreateService(WithHost(TestSpecs.Replicated("other", 0), ofOther));
-
-        _world.UpdateService(id, static s => WithHost(Unplaceable(s, tooLarge: true), "new.example"));
-        _world.Advance(60);
-
-        Service service = _world.Service(id);
-        Assert.Equal((3, State.RollbackCompleted), (Updated(id, "web:1"), service.UpdateStatus.State));
-        Assert.Equal(("web:1", expected), (service.Spec.Task.Container.Image, service.Spec.Annotations.Labels[GatewayLabels.Host]));
-    }
-
     [Fact]
     public void Update_NoNodeForTheNewTask_Continue_WaitsForANode()
     {

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Tests.Support;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
@@ -35,6 +36,55 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         Assert.Equal(State.Completed, _world.Service(follower).UpdateStatus.State);
         Assert.Equal("password.v2", _world.Service(follower).Spec.Task.Container.Secrets[0].SecretName);
         Assert.Equal(before, _world.Running(other).Select(static t => t.Id));
+    }
+
+    [Fact]
+    public void NewVersion_ARuleRejectsIt_TheUpdatePausesUntilTheNextVersion()
+    {
+        CreateSecret(_world, 1);
+        string id = CreateService(_world, "web", follows: true);
+        var annotations = new Annotations();
+        new DataVersion("password", 2).ApplyTo(annotations);
+
+        _world.Do(tx =>
+            tx.Create(
+                new Secret
+                {
+                    Id = "key",
+                    Spec = new SecretSpec { Annotations = annotations },
+                    Internal = true,
+                }
+            )
+        );
+        _world.Advance(60);
+
+        Assert.Equal(State.Paused, _world.Service(id).UpdateStatus.State);
+        Assert.Contains("secret password.v2 contains a private key", _world.Service(id).UpdateStatus.Message, StringComparison.Ordinal);
+        Assert.Equal(["password-1", "password-1", "password-1"], _world.Running(id).Select(SecretOf));
+
+        CreateSecret(_world, 3);
+        _world.Advance(60);
+        Assert.Equal(["password-3", "password-3", "password-3"], _world.Running(id).Select(SecretOf));
+    }
+
+    [Fact]
+    public void AutomaticRollback_ToASecretThatWasRemoved_PausesWithTheReason()
+    {
+        CreateSecret(_world, 1);
+        string id = CreateService(_world, "web", follows: true, static s =>
+            s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Rollback }
+        );
+        _world.OnRun = static _ => TaskState.Starting;
+        CreateSecret(_world, 2);
+        _world.Do(static tx => tx.Remove<Secret>("password-1"));
+
+        _world.OnRun = static _ => TaskState.Failed;
+        _world.Advance(60);
+
+        Service service = _world.Service(id);
+        Assert.Equal(State.Paused, service.UpdateStatus.State);
+        Assert.EndsWith("It cannot be rolled back: secret not found: password", service.UpdateStatus.Message, StringComparison.Ordinal);
+        Assert.Equal("password-2", service.Spec.Task.Container.Secrets[0].SecretId);
     }
 
     [Fact]
@@ -201,6 +251,6 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         _world.Do(tx =>
         {
             Service service = tx.Get<Service>(id)!;
-            tx.Update(RevisionHistory.ChangeSpec(tx, service, change(service.Spec)));
+            new OrchestrationOptions().Admission.Write(tx, new SpecRequest(SpecCause.Update, service, change(service.Spec)));
         });
 }

@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// Adds a <see cref="ForwardedCall"/> to the methods of a service. It works with any messages, because each method has its own marshallers.
 /// This manager serves the sessions of nodes itself, unless the leader has an earlier version.
 /// </summary>
-internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool> isForwarded) : ServiceBinderBase
+internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBase
 {
     private readonly ServerServiceDefinition.Builder _builder = ServerServiceDefinition.CreateBuilder();
 
@@ -18,42 +18,31 @@ internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool
         Method<TRequest, TResponse> method,
         UnaryServerMethod<TRequest, TResponse>? handler
     ) =>
-        _builder.AddMethod(
-            method,
-            isForwarded(method.ServiceName)
-                ? (request, context) =>
-                    IsOfSession(method) && owner.ServesSessionOf(context)
-                        ? handler!(request, context)
-                        : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
-                : handler!
+        _builder.AddMethod(method, (request, context) =>
+            IsOfSession(method) && owner.ServesSessionOf(context)
+                ? handler!(request, context)
+                : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
         );
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         ClientStreamingServerMethod<TRequest, TResponse>? handler
     ) =>
-        _builder.AddMethod(
-            method,
-            isForwarded(method.ServiceName)
-                ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
-                : handler!
+        _builder.AddMethod(method, (requests, context) =>
+            new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
         );
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         ServerStreamingServerMethod<TRequest, TResponse>? handler
-    ) => _builder.AddMethod(method, isForwarded(method.ServiceName) ? Forward(method, handler!) : handler!);
+    ) => _builder.AddMethod(method, Forward(method, handler!));
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         DuplexStreamingServerMethod<TRequest, TResponse>? handler
     ) =>
-        _builder.AddMethod(
-            method,
-            isForwarded(method.ServiceName)
-                ? (requests, responses, context) =>
-                    new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
-                : handler!
+        _builder.AddMethod(method, (requests, responses, context) =>
+            new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
         );
 
     private static bool IsOfSession(IMethod method) =>

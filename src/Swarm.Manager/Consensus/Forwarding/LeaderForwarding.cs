@@ -32,34 +32,6 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         "If they have lost their state, start a remaining manager once with --force-new-cluster "
         + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
 
-    private static readonly FrozenSet<string> Forwarded = new[]
-    {
-        Control.Descriptor,
-        Logs.Descriptor,
-        Dispatcher.Descriptor,
-        CA.Descriptor,
-        NodeCA.Descriptor,
-        RaftMembership.Descriptor,
-        ResourceAllocator.Descriptor,
-        LogBroker.Descriptor,
-        Api.Ext.Gateways.Descriptor,
-        Api.Ext.Departure.Descriptor,
-        Api.Ext.Backup.Descriptor,
-        Api.Ext.Clients.Descriptor,
-        Api.Ext.Exec.Descriptor,
-        Api.Ext.Images.Descriptor,
-        Api.Ext.Leases.Descriptor,
-        Api.Ext.Networks.Descriptor,
-        Api.Ext.NodeRequests.Descriptor,
-        Api.Ext.Rebalancing.Descriptor,
-        Api.Ext.Revisions.Descriptor,
-        Api.Ext.Usage.Descriptor,
-        Api.Ext.Jobs.Descriptor,
-        Api.Ext.Scaling.Descriptor,
-    }
-        .Select(static service => service.FullName)
-        .ToFrozenSet(StringComparer.Ordinal);
-
     private readonly Lock _gate = new();
     private readonly ILeaderResolver _resolver;
     private readonly IRpcConnector _connector;
@@ -126,25 +98,14 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
     internal TimeProvider Time => _mailbox.Time;
 
-    /// <summary>
-    /// Adds forwarding to the services that only the leader can execute: Control, Logs, Dispatcher, CA, NodeCA, RaftMembership,
-    /// ResourceAllocator, LogBroker, Departure, Backup, Clients, Exec, Gateways, Images, Jobs, Leases, Networks, NodeRequests, Rebalancing, Revisions and
-    /// Usage. Dispatcher and Departure are forwarded only to a leader of an earlier version. Other services do not change, because each
-    /// manager executes them itself, for example Health, Raft, Watch and Peer. Use the result for the remote API and for the control socket.
-    /// </summary>
-    /// <returns>The services, in the same order.</returns>
-    public IReadOnlyList<ServerServiceDefinition> WrapAll(IEnumerable<ServerServiceDefinition> services)
-    {
-        ArgumentNullException.ThrowIfNull(services);
-        return [.. services.Select(service => Wrap(service, Forwarded.Contains))];
-    }
-
-    /// <summary>Adds forwarding to any service.</summary>
+    /// <summary>Adds forwarding to a service that only the leader can execute.</summary>
     /// <returns>The service. All its calls run on the leader.</returns>
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
         ArgumentNullException.ThrowIfNull(service);
-        return Wrap(service, static _ => true);
+        var binder = new ForwardingBinder(this);
+        service.BindService(binder);
+        return binder.Build();
     }
 
     public Task PauseAsync(CancellationToken end) => PauseAsync(Options.RetryDelay, end);
@@ -249,13 +210,6 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         {
             _waiting.Remove(waiter);
         }
-    }
-
-    private ServerServiceDefinition Wrap(ServerServiceDefinition service, Func<string, bool> isForwarded)
-    {
-        var binder = new ForwardingBinder(this, isForwarded);
-        service.BindService(binder);
-        return binder.Build();
     }
 
     private void OnChanged(object? sender, EventArgs e) =>

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Slots;
 
 namespace Swarm.Orchestration;
@@ -9,7 +10,6 @@ namespace Swarm.Orchestration;
 /// <summary>Checks whether tasks match the spec of their service. Thread-safe.</summary>
 internal static class TaskFreshness
 {
-    private static readonly EndpointSpec NoEndpoint = new();
     private static readonly Placement NoPlacement = new();
 
     /// <summary>Gets whether an update would keep the task.</summary>
@@ -40,10 +40,7 @@ internal static class TaskFreshness
             return false;
         }
 
-        if (
-            !(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint)
-            || GatewayPort.Of(task) != GatewayPort.Of(service.Spec)
-        )
+        if (!task.HasPortsOf(service.Spec))
         {
             return true;
         }

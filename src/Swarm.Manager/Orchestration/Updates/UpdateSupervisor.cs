@@ -82,8 +82,7 @@ internal sealed class UpdateSupervisor(
     // Separate methods. Otherwise each call of the others would allocate memory for the lambdas, even without a write.
     private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
-    private static Step Fail(Service service, UpdateRules rules, string failure) =>
-        new(tx => HandleFailure(tx, service.Id, rules, failure));
+    private Step Fail(Service service, UpdateRules rules, string failure) => new(tx => HandleFailure(tx, service.Id, rules, failure));
 
     private static Step Complete(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
     {
@@ -306,7 +305,7 @@ internal sealed class UpdateSupervisor(
         return progress.Failed.Count > rules.MaxFailureRatio * progress.SlotCount ? progress.Failed.First().Value : null;
     }
 
-    private static void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, string failure)
+    private void HandleFailure(IStoreTransaction tx, string serviceId, UpdateRules rules, string failure)
     {
         Service service = tx.Get<Service>(serviceId)!;
         if (UpdateRules.IsRollback(service))
@@ -315,31 +314,15 @@ internal sealed class UpdateSupervisor(
         }
         else if (rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback && service.PreviousSpec is not null)
         {
-            UpdateStatus status = new()
+            var rollback = new SpecRequest(SpecCause.AutomaticRollback, service, service.PreviousSpec)
             {
-                State = State.RollbackStarted,
-                StartedAt = tx.Now,
+                Version = service.PreviousSpecVersion,
                 Message = $"update rolled back due to {failure}",
             };
-            (ServiceSpec spec, ObjectVersion? version) = (
-                ScaledReplicas.Resolve(service.PreviousSpec, service.Spec),
-                service.PreviousSpecVersion
-            );
-            if (GatewayAddresses.FindTaken(tx, spec, service) is { } taken)
+            if (!options.Admission.TryWrite(tx, rollback, out string? reason))
             {
-                // This is no longer the previous spec, so it needs a new version.
-                (spec, version) = (GatewayAddresses.KeepLabels(spec, service), null);
-                status.Message += $". The labels for gateways stay, because service {taken.Service} is now published at {taken.Address}";
+                SetStatus(tx, serviceId, State.Paused, $"update paused due to {failure}. It cannot be rolled back: {reason}");
             }
-
-            tx.Update(
-                service
-                    .WithSpec(spec)
-                    .WithSpecVersion(version ?? new ObjectVersion { Index = tx.EntryIndex })
-                    .WithPreviousSpec(null)
-                    .WithPreviousSpecVersion(null)
-                    .WithUpdateStatus(status)
-            );
         }
         else
         {

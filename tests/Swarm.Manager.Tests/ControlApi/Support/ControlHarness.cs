@@ -36,6 +36,8 @@ internal sealed class ControlHarness : IDisposable
 
     public ManagerStatusList Roster { get; } = new();
 
+    public ServiceAdmission Admission => new(SwarmManager.AllFeatures, Roster);
+
     public TestCallContext Context { get; }
 
     public StoreWriter Writer => _writer;

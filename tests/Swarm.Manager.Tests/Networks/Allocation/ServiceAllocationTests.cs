@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Manager.ControlApi;
 using Swarm.Orchestration.Tests.Support;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;

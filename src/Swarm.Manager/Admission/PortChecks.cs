@@ -5,23 +5,21 @@ using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Checks that a service can publish its ports.</summary>
 internal static class PortChecks
 {
     /// <summary>Rejects a port that another service or the tunnels use, or that needs a missing ingress network.</summary>
-    /// <param name="state">The store.</param>
-    /// <param name="spec">The spec.</param>
-    /// <param name="serviceId">The id of the service. Empty for a new service.</param>
-    public static void RequireAvailable(IStoreReader state, ServiceSpec spec, string serviceId)
+    public static void CheckAvailable(IStoreReader state, SpecRequest change)
     {
+        ServiceSpec spec = change.Spec;
         ControlRules.PortIngressNetwork.Require(!NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null);
         uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
         foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
         {
             ControlRules.PortDataPath.Require(port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels, tunnels);
-            if (FindUser(state, port, serviceId) is { } other)
+            if (FindUser(state, port, change.Service.Id) is { } other)
             {
                 throw ControlRules.PortTaken.Rejection(
                     port.PublishedPort,
@@ -34,15 +32,12 @@ internal static class PortChecks
     }
 
     /// <summary>Rejects a port on all nodes that the managers or the Docker Engines use there.</summary>
-    /// <param name="state">The store.</param>
-    /// <param name="managers">The managers of the cluster.</param>
-    /// <param name="spec">The spec.</param>
-    /// <param name="stored">
-    /// The current spec of the service. Null for a new service. The service can keep its ports. Otherwise a new manager or a new Docker
-    /// Engine would prevent all changes of this service.
-    /// </param>
-    public static void RequireUnreserved(IStoreReader state, IReadOnlyList<ManagerMember> managers, ServiceSpec spec, ServiceSpec? stored)
+    /// <remarks>A service can keep its ports. Otherwise a new manager or Docker Engine would prevent all changes of this service.</remarks>
+    public static void CheckUnreserved(IStoreReader state, SpecRequest change)
     {
+        ServiceSpec spec = change.Spec;
+        ServiceSpec? stored = change.StoredSpec;
+
         // A label contains the address. So a port can be equal to a stored port, but have another address.
         IEnumerable<PortConfig> existing = stored?.Endpoint?.Ports.Where(p => IsOnAllAddresses(stored, p)) ?? [];
         foreach (PortConfig port in (spec.Endpoint?.Ports ?? []).Except(existing))
@@ -54,7 +49,7 @@ internal static class PortChecks
 
             ControlRules.PortManager.Require(
                 port.Protocol != PortConfig.Types.Protocol.Tcp
-                    || !managers.Any(m => m.Addr.EndsWith($":{port.PublishedPort}", StringComparison.Ordinal)),
+                    || !change.Managers.Any(m => m.Addr.EndsWith($":{port.PublishedPort}", StringComparison.Ordinal)),
                 port.PublishedPort
             );
             ControlRules.PortGossip.Require(

@@ -3,10 +3,10 @@ using Swarm.Core;
 using Swarm.Specs;
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>
-/// The rules of the control API that need the store. <see cref="SpecRules"/> contains the rules for specs. If SwarmKit has the same rule,
+/// The rules for requests that need the store. A feature has its own rules. <see cref="SpecRules"/> contains the rules for specs. If SwarmKit has the same rule,
 /// the message is the same.
 /// </summary>
 internal static class ControlRules
@@ -160,20 +160,6 @@ internal static class ControlRules
         FailedPrecondition,
         "service needs ingress network, but no ingress network is present: create it (swarmctl network create ingress --ingress), "
             + "or publish the port in host mode"
-    );
-
-    public static readonly SpecRule GatewayAdministrator = new(
-        "gateway-administrator",
-        PermissionDenied,
-        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file"
-    );
-
-    public static readonly SpecRule GatewaySetting = new("gateway-setting", InvalidArgument, "{0}");
-
-    public static readonly SpecRule HostTaken = new(
-        "host-taken",
-        InvalidArgument,
-        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path
     );
 
     public static readonly SpecRule SecretInternal = new(

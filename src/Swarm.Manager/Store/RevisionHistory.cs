@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Orchestration;
 
-/// <summary>Changes the specs of services, and stores the specs that they had. Thread-safe.</summary>
+/// <summary>Stores the specs that services had. Thread-safe.</summary>
 /// <remarks>
 /// A new service has no stored revisions, because it contains its only spec itself. A change stores the old spec, if it is not stored yet,
 /// and the new spec, in the same transaction. <see cref="ServiceRevisions"/> explains the stored form.
@@ -29,19 +29,37 @@ internal static class RevisionHistory
         return ServiceRevisions.Complete(service, GetStored(state, service.Id));
     }
 
-    /// <summary>Changes the spec of a service. The old spec becomes the previous spec, and an update starts.</summary>
-    /// <returns>The changed service. The caller must write it in the same transaction.</returns>
-    public static Service ChangeSpec(IStoreTransaction tx, Service stored, ServiceSpec spec)
+    /// <summary>Adds the new spec of a service to its history.</summary>
+    public static void Add(IStoreTransaction tx, Service before, Service after)
     {
-        ArgumentNullException.ThrowIfNull(tx);
-        ArgumentNullException.ThrowIfNull(stored);
-        Service updated = stored.WithSpec(spec);
-        updated.SpecVersion = new ObjectVersion { Index = tx.EntryIndex };
-        updated.PreviousSpec = stored.Spec;
-        updated.PreviousSpecVersion = stored.SpecVersion;
-        updated.UpdateStatus = null;
-        Add(tx, stored, updated);
-        return updated;
+        ServiceSpec? spec = ServiceRevisions.Redact(after.Spec);
+        if (spec is null || spec.Equals(ServiceRevisions.Redact(before.Spec)))
+        {
+            // A client has written the same spec again. The service loses its previous version, which leads to the author and the time.
+            if (before.PreviousSpec is not null)
+            {
+                StoreAll(tx, before);
+            }
+
+            return;
+        }
+
+        IReadOnlyList<ServiceRevision> history = StoreAll(tx, before);
+        var revision = new ServiceRevision
+        {
+            Number = history.Count == 0 ? 1 : history[^1].Number + 1,
+            SpecVersion = after.SpecVersion.Index,
+            CreatedAt = tx.Now,
+            Author = Managers,
+            BasedOn = ServiceRevisions.FindCurrent(before, history)?.Number ?? 0,
+            Spec = spec.CalculateSize() <= ServiceRevisions.MaxSpecBytes ? spec : null,
+        };
+        foreach ((string key, string id) in DataVersions.GetSelected(tx, before, after))
+        {
+            revision.SelectedVersions[key] = id;
+        }
+
+        Create(tx, after.Id, revision);
     }
 
     /// <summary>
@@ -94,38 +112,6 @@ internal static class RevisionHistory
 
     private static IEnumerable<ServiceRevision> GetStored(IStoreReader state, string serviceId) =>
         state.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId)).Select(ServiceRevisions.Read).OfType<ServiceRevision>();
-
-    private static void Add(IStoreTransaction tx, Service before, Service after)
-    {
-        ServiceSpec? spec = ServiceRevisions.Redact(after.Spec);
-        if (spec is null || spec.Equals(ServiceRevisions.Redact(before.Spec)))
-        {
-            // A client has written the same spec again. The service loses its previous version, which leads to the author and the time.
-            if (before.PreviousSpec is not null)
-            {
-                StoreAll(tx, before);
-            }
-
-            return;
-        }
-
-        IReadOnlyList<ServiceRevision> history = StoreAll(tx, before);
-        var revision = new ServiceRevision
-        {
-            Number = history.Count == 0 ? 1 : history[^1].Number + 1,
-            SpecVersion = after.SpecVersion.Index,
-            CreatedAt = tx.Now,
-            Author = Managers,
-            BasedOn = ServiceRevisions.FindCurrent(before, history)?.Number ?? 0,
-            Spec = spec.CalculateSize() <= ServiceRevisions.MaxSpecBytes ? spec : null,
-        };
-        foreach ((string key, string id) in DataVersions.GetSelected(tx, before, after))
-        {
-            revision.SelectedVersions[key] = id;
-        }
-
-        Create(tx, after.Id, revision);
-    }
 
     private static void Create(IStoreTransaction tx, string serviceId, ServiceRevision revision)
     {

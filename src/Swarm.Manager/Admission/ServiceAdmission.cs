@@ -1,0 +1,180 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The only code that changes the spec of a service. It first runs all rules that change the spec, and then all rules that reject it. The
+/// model is the admission control of Kubernetes. Thread-safe.
+/// </summary>
+/// <remarks>The rules that need no other objects are in <c>SpecValidator</c>. A spec has passed them when a user sent it.</remarks>
+/// <param name="features">The features of the manager. Their rules run after the rules of this class.</param>
+/// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
+internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, ManagerStatusList managers)
+{
+    private readonly Func<IStoreReader, SpecRequest, SpecRequest>[] _adjustments =
+    [
+        ServiceReferences.ResolveNetworks,
+        .. features.Select(static Func<IStoreReader, SpecRequest, SpecRequest> (feature) => feature.AdjustSpec),
+        KeepStoredForm,
+    ];
+
+    private readonly Action<IStoreReader, SpecRequest>[] _checks =
+    [
+        CheckNameAndMode,
+        ServiceReferences.CheckNetworks,
+        PortChecks.CheckAvailable,
+        PortChecks.CheckUnreserved,
+        ServiceReferences.CheckSecretsAndConfigs,
+        ServiceReferences.CheckStartOrder,
+        CheckDeprecatedNetworks,
+        .. features.Select(static Action<IStoreReader, SpecRequest> (feature) => feature.CheckSpec),
+    ];
+
+    /// <summary>Runs the rules, and writes the service.</summary>
+    /// <returns>The written service.</returns>
+    /// <exception cref="SwarmException">A rule rejects the spec.</exception>
+    public Service Write(IStoreTransaction tx, SpecRequest change) => Store(tx, Admit(tx, change));
+
+    /// <summary>Runs the rules, and writes the service if they accept the spec. For changes whose error no caller would receive.</summary>
+    /// <returns>False if a rule rejects the spec. Nothing was written then.</returns>
+    public bool TryWrite(IStoreTransaction tx, SpecRequest change, [NotNullWhen(false)] out string? reason)
+    {
+        reason = null;
+        try
+        {
+            change = Admit(tx, change);
+        }
+        catch (SwarmException rejection)
+        {
+            reason = rejection.Message;
+            return false;
+        }
+
+        Store(tx, change);
+        return true;
+    }
+
+    /// <summary>Runs the rules, and writes nothing.</summary>
+    /// <returns>The change with the spec to store.</returns>
+    /// <exception cref="SwarmException">A rule rejects the spec.</exception>
+    public SpecRequest Admit(IStoreReader state, SpecRequest change)
+    {
+        change = change with { Managers = managers.Members };
+
+        // An interrupted restore continues only if the stored services are equal to those in the backup.
+        if (change.Cause != SpecCause.Restore)
+        {
+            foreach (Func<IStoreReader, SpecRequest, SpecRequest> adjust in _adjustments)
+            {
+                change = adjust(state, change);
+            }
+        }
+
+        foreach (Action<IStoreReader, SpecRequest> check in _checks)
+        {
+            if (FindRejection(check, state, change) is { } rejection && !IsOldViolation(check, state, change, rejection))
+            {
+                throw rejection;
+            }
+        }
+
+        return change;
+    }
+
+    private static SwarmException? FindRejection(Action<IStoreReader, SpecRequest> check, IStoreReader state, SpecRequest change)
+    {
+        try
+        {
+            check(state, change);
+            return null;
+        }
+        catch (SwarmException rejection)
+        {
+            return rejection;
+        }
+    }
+
+    // A service can violate a rule without a change of its spec, or come from SwarmKit, which has fewer rules. It must still scale, and its
+    // backup must still be usable. Kubernetes calls this validation ratcheting.
+    private static bool IsOldViolation(
+        Action<IStoreReader, SpecRequest> check,
+        IStoreReader state,
+        SpecRequest change,
+        SwarmException rejection
+    )
+    {
+        if (change.IsFromUser)
+        {
+            return false;
+        }
+
+        SwarmException? before = change.Backup is { } backup
+            ? FindRejection(check, backup, change with { Managers = [] })
+            : FindRejection(check, state, change with { Spec = change.Service.Spec });
+        return before is not null && before.Reason == rejection.Reason && before.Arguments.SequenceEqual(rejection.Arguments);
+    }
+
+    private static SpecRequest KeepStoredForm(IStoreReader state, SpecRequest change)
+    {
+        if (change.Cause != SpecCause.Update)
+        {
+            return change;
+        }
+
+        ServiceSpec spec = change.Spec.Clone();
+        SpecForm.Keep(spec, change.Service.Spec);
+        return change with { Spec = spec };
+    }
+
+    private static void CheckNameAndMode(IStoreReader state, SpecRequest change)
+    {
+        string name = change.Spec.Annotations.Name;
+        if (change.StoredSpec is { } stored)
+        {
+            ControlRules.ServiceRename.Require(name == stored.Annotations.Name);
+            ControlRules.ServiceModeFixed.Require(change.Spec.ModeCase == stored.ModeCase);
+            return;
+        }
+
+        Service? other = state.GetByName<Service>(name);
+        ControlRules.NameFree.Require(other is null || other.Id == change.Service.Id, "service", name);
+    }
+
+    private static void CheckDeprecatedNetworks(IStoreReader state, SpecRequest change)
+    {
+        if (change.Cause != SpecCause.Update)
+        {
+            return;
+        }
+
+        ServiceSpec stored = change.Service.Spec;
+#pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.
+        bool isUnchanged = change.Spec.Networks.Equals(stored.Networks);
+#pragma warning restore CS0612
+        ControlRules.ServiceNetworksMoved.Require(isUnchanged || !change.Spec.Task.Networks.Equals(stored.Task.Networks));
+    }
+
+    private static Service Store(IStoreTransaction tx, SpecRequest change)
+    {
+        Service service = SpecVersions.Advance(tx, change);
+        switch (change.Cause)
+        {
+            case SpecCause.Create:
+                tx.Create(service);
+                break;
+            case SpecCause.Restore:
+                tx.Restore(service);
+                break;
+            default:
+                tx.Update(service);
+                break;
+        }
+
+        return service;
+    }
+}

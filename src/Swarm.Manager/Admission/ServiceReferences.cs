@@ -1,0 +1,174 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Store;
+using SpecRule = Swarm.Specs.SpecRule;
+using SpecValidator = Swarm.Specs.SpecValidator;
+
+namespace Swarm.Manager;
+
+/// <summary>Checks the references of a service to other objects: networks, secrets, configs and other services.</summary>
+internal static class ServiceReferences
+{
+    /// <summary>Replaces the names of networks by their ids.</summary>
+    public static SpecRequest ResolveNetworks(IStoreReader state, SpecRequest change)
+    {
+        ServiceSpec spec = change.Spec;
+        NetworkAttachmentConfig[] resolved = [.. spec.Task.Networks.Select(n => WithId(state, n))];
+        if (!resolved.SequenceEqual(spec.Task.Networks))
+        {
+            spec = spec.WithTask(spec.Task.WithNetworks(resolved));
+        }
+
+#pragma warning disable CS0612 // Old clients still send networks here.
+        if (spec.Networks.Count > 0)
+        {
+            spec = spec.WithNetworks(spec.Networks.Select(n => WithId(state, n)));
+        }
+#pragma warning restore CS0612
+
+        return change with { Spec = spec };
+    }
+
+    /// <summary>Rejects networks that are missing, or that the service cannot use.</summary>
+    public static void CheckNetworks(IStoreReader state, SpecRequest change)
+    {
+        Network[] networks = [.. (change.Spec.Task?.Networks ?? []).Select(n => GetUsable(state, n))];
+        var known = new HashSet<string>(StringComparer.Ordinal);
+        Network? twice = Array.Find(networks, n => !known.Add(n.Id));
+        ControlRules.NetworkTwice.Require(twice is null, twice?.Spec?.Annotations?.Name);
+
+        // Tasks in the network of their node have no address in other networks.
+        Network? host = Array.Find(networks, static n => n.GetDriver() == NetworkObjects.Host);
+        bool usesOthers = networks.Length > 1 || NetworkUsers.NeedsIngress(change.Spec.Endpoint);
+        ControlRules.NetworkHost.Require(host is null || !usesOthers, host?.Spec?.Annotations?.Name);
+
+#pragma warning disable CS0612 // Old clients still send networks here.
+        foreach (NetworkAttachmentConfig attachment in change.Spec.Networks)
+#pragma warning restore CS0612
+        {
+            GetUsable(state, attachment);
+        }
+    }
+
+    /// <summary>Rejects the removal of a secret or config that services use.</summary>
+    public static void RequireUnused(IEnumerable<Service> users, string kind, string name)
+    {
+        string[] names = [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id).Distinct().Order(StringComparer.Ordinal)];
+        ControlRules.DataInUse.Require(names.Length == 0, kind, name, names.Length == 1 ? "service" : "services", string.Join(", ", names));
+    }
+
+    /// <summary>Rejects the secrets of the managers. A task or a storage plugin must not receive them.</summary>
+    public static void RequireNoKeys(IEnumerable<Secret> secrets)
+    {
+        Secret? found = secrets.FirstOrDefault(static s => s.Internal);
+        ControlRules.SecretInternal.Require(found is null, found?.Spec?.Annotations?.Name);
+    }
+
+    /// <summary>Rejects a service that would wait for a service that waits for it. The other services can be created later.</summary>
+    public static void CheckStartOrder(IStoreReader state, SpecRequest change)
+    {
+        ServiceSpec spec = change.Spec;
+        string own = spec.Annotations.Name;
+        var known = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var paths = new Queue<(string Name, string Path)>();
+        Add(StartOrder.GetServices(spec.Annotations), own);
+        while (paths.TryDequeue(out (string Name, string Path) next))
+        {
+            ControlRules.StartOrderCycle.Require(!next.Name.Equals(own, StringComparison.OrdinalIgnoreCase), own, next.Path);
+            if (known.Add(next.Name) && state.GetByName<Service>(next.Name) is { } service)
+            {
+                Add(StartOrder.GetServices(service.Spec?.Annotations), next.Path);
+            }
+        }
+
+        void Add(IEnumerable<string> names, string path)
+        {
+            foreach (string name in names)
+            {
+                paths.Enqueue((name, $"{path} after {name}"));
+            }
+        }
+    }
+
+    /// <summary>Rejects secrets and configs that are missing, or that the service cannot use.</summary>
+    public static void CheckSecretsAndConfigs(IStoreReader state, SpecRequest change)
+    {
+        ServiceSpec service = change.Spec;
+        if (service.Task is not { } spec)
+        {
+            return;
+        }
+
+        IEnumerable<(string Id, string Name)> secrets = (spec.Container?.Secrets ?? [])
+            .Select(static s => (s.SecretId, s.SecretName))
+            .Concat(References(spec, ResourceType.Secret));
+        IEnumerable<(string Id, string Name)> configs = (spec.Container?.Configs ?? [])
+            .Select(static c => (c.ConfigId, c.ConfigName))
+            .Concat(References(spec, ResourceType.Config));
+        Dictionary<string, Secret> foundSecrets = Find<Secret>(state, secrets, ControlRules.SecretFound);
+        RequireNoKeys(foundSecrets.Values);
+        Dictionary<string, Config> foundConfigs = Find<Config>(state, configs, ControlRules.ConfigFound);
+        SpecValidator.ValidateTemplates(service, foundSecrets, foundConfigs);
+        Versions(service, ResourceType.Secret, foundSecrets.Values.Select(static s => s.Spec?.Annotations));
+        Versions(service, ResourceType.Config, foundConfigs.Values.Select(static c => c.Spec?.Annotations));
+    }
+
+    private static Network? FindNetwork(IStoreReader state, NetworkAttachmentConfig attachment) =>
+        state.Get<Network>(attachment.Target) ?? state.GetByName<Network>(attachment.Target);
+
+    private static NetworkAttachmentConfig WithId(IStoreReader state, NetworkAttachmentConfig attachment) =>
+        FindNetwork(state, attachment) is { } network && network.Id != attachment.Target ? attachment.WithTarget(network.Id) : attachment;
+
+    private static Network GetUsable(IStoreReader state, NetworkAttachmentConfig attachment)
+    {
+        Network network = FindNetwork(state, attachment) ?? throw ControlRules.NetworkFound.Rejection(attachment.Target);
+        ControlRules.NetworkIngress.Require(!network.IsIngress(), network.Spec?.Annotations?.Name);
+        return network;
+    }
+
+    // Otherwise a wrong name would have no effect, and the user would wait for updates.
+    private static void Versions(ServiceSpec service, ResourceType type, IEnumerable<Annotations?> used)
+    {
+        IReadOnlyList<string> followed = LatestVersions.Get(service.Annotations, type);
+        if (followed.Count == 0)
+        {
+            return;
+        }
+
+        HashSet<string> names = new(used.Select(static a => DataVersion.Of(a).Name), StringComparer.OrdinalIgnoreCase);
+        string? unused = followed.FirstOrDefault(name => !names.Contains(name));
+        ControlRules.FollowedVersion.Require(
+            unused is null,
+            type.ToString().ToLowerInvariant(),
+            unused,
+            LatestVersions.GetLabel(type, unused ?? "")
+        );
+    }
+
+    private static Dictionary<string, T> Find<T>(IStoreReader state, IEnumerable<(string Id, string Name)> references, SpecRule found)
+        where T : class, IStoreObject
+    {
+        var objects = new Dictionary<string, T>(StringComparer.Ordinal);
+        List<string> missing = [];
+        foreach ((string id, string name) in references)
+        {
+            if (state.Get<T>(id) is { } there)
+            {
+                objects[id] = there;
+            }
+            else
+            {
+                missing.Add(name);
+            }
+        }
+
+        found.Require(missing.Count == 0, string.Join(", ", missing));
+        return objects;
+    }
+
+    private static IEnumerable<(string Id, string Name)> References(TaskSpec spec, ResourceType type) =>
+        spec.ResourceReferences.Where(r => r.ResourceType == type).Select(static r => (r.ResourceId, r.ResourceId));
+}

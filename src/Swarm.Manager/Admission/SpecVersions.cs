@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Decides what changes together with the spec of a service: its version, its previous spec, its update and its run.</summary>
+internal static class SpecVersions
+{
+    /// <summary>Gets the service with an admitted spec. Only <see cref="ServiceAdmission"/> calls this method.</summary>
+    public static Service Advance(IStoreTransaction tx, SpecRequest change) =>
+        change.Cause switch
+        {
+            SpecCause.Create => Create(tx, change.Spec),
+            SpecCause.Update => Update(tx, change.Service, change.Spec).WithJobStatus(GetJobStatus(tx, change)),
+            SpecCause.Rollback => RollBack(tx, change).WithJobStatus(GetJobStatus(tx, change)),
+            SpecCause.AutomaticRollback => RollBack(tx, change).WithPreviousSpec(null).WithPreviousSpecVersion(null),
+            SpecCause.NewVersion when IsNew(tx, change.Service) => change.Service.WithSpec(change.Spec),
+            SpecCause.NewVersion => Update(tx, change.Service, change.Spec),
+            SpecCause.Scaling => change.Service.WithSpec(change.Spec),
+            SpecCause.Restore => Restore(change.Service, tx.EntryIndex),
+            _ => throw new ArgumentOutOfRangeException(nameof(change)),
+        };
+
+    /// <summary>Gets whether a service has nothing that an update could replace.</summary>
+    public static bool IsNew(IStoreReader state, Service service) =>
+        service.PreviousSpec is null && !state.TasksByService(service.Id).Any();
+
+    private static Service Create(IStoreTransaction tx, ServiceSpec spec)
+    {
+        var service = new Service
+        {
+            Id = tx.Ids.NewId(),
+            Spec = spec,
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
+        };
+        if (!service.IsJob())
+        {
+            return service;
+        }
+
+        // The first run of a job with a schedule starts at its first planned time.
+        service.JobStatus = JobRuns.CreateWaiting(run: 0);
+        if (JobRuns.StartsOnChange(spec))
+        {
+            service.JobStatus = JobRuns.StartNext(service, tx.Now);
+        }
+
+        return service;
+    }
+
+    private static Service Update(IStoreTransaction tx, Service stored, ServiceSpec spec)
+    {
+        Service updated = Replace(stored, spec, new ObjectVersion { Index = tx.EntryIndex });
+        updated.UpdateStatus = null;
+        RevisionHistory.Add(tx, stored, updated);
+        return updated;
+    }
+
+    private static Service RollBack(IStoreTransaction tx, SpecRequest change)
+    {
+        // With the version of the earlier spec, the tasks that still use this spec are up to date.
+        Service updated = Replace(change.Service, change.Spec, change.Version ?? new ObjectVersion { Index = tx.EntryIndex });
+        var status = new UpdateStatus
+        {
+            State = UpdateStatus.Types.UpdateState.RollbackStarted,
+            Message = change.Message,
+            StartedAt = tx.Now,
+        };
+
+        // The tasks of a job are not updated: the next run uses the new spec.
+        updated.UpdateStatus = updated.IsJob() ? null : status;
+        return updated;
+    }
+
+    private static Service Replace(Service stored, ServiceSpec spec, ObjectVersion version)
+    {
+        Service updated = stored.WithSpec(spec);
+        updated.SpecVersion = version;
+        updated.PreviousSpec = stored.Spec;
+        updated.PreviousSpecVersion = stored.SpecVersion;
+        return updated;
+    }
+
+    // Versions are log indexes. An index of the old log could refer to a different version in the new log. A job must not do its work again
+    // only because it was restored. The number of its next run shows whether it was complete.
+    private static Service Restore(Service service, ulong index)
+    {
+        Service restored = service.WithSpecVersion(new ObjectVersion { Index = index });
+        restored.PreviousSpecVersion = service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 };
+        restored.JobStatus = null;
+        if (service.IsJob())
+        {
+            restored.JobStatus = JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun());
+        }
+
+        return restored;
+    }
+
+    // Each change of a job starts a run, as in SwarmKit. Other jobs wait for their schedule or a request, unless the user forces a run.
+    private static JobStatus? GetJobStatus(IStoreTransaction tx, SpecRequest change)
+    {
+        Service stored = change.Service;
+        if (!stored.IsJob())
+        {
+            return stored.JobStatus;
+        }
+
+        bool isForced = change.Spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
+
+        // A person who removes a schedule wants no more runs.
+        bool starts = JobRuns.StartsOnChange(change.Spec) && !JobSchedule.Has(stored.Spec);
+        return isForced || starts ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
+    }
+}

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
+namespace Swarm.Manager;
+
+/// <summary>Creates and restores backups.</summary>
+internal sealed class BackupFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> Capabilities => [BackupService.Feature];
+
+    public override void AddTo(FeatureContext manager)
+    {
+        var options = new BackupOptions { MaxEntryBytes = manager.Options.Store.MaxEntryBytes, Admission = manager.Admission };
+        string program = $"Swarm.Manager {SwarmManager.Version}";
+        var service = new BackupService(
+            manager.Writer,
+            manager.Time,
+            program,
+            manager.Group.ReadAsync,
+            options,
+            manager.CreateLogger<BackupService>()
+        );
+        manager.LeaderServices.Add(Api.Ext.Backup.BindService(service));
+    }
+}

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Security;
+
+namespace Swarm.Manager;
+
+/// <summary>Certificates of nodes and clients, and the replacement of the root certificate.</summary>
+internal sealed class CertificateFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> Capabilities => [ClientsService.Feature];
+
+    public override IReadOnlyList<string> ResourceKinds => [ClientRecords.Kind, FormerRoots.Kind];
+
+    public override void AddTo(FeatureContext manager)
+    {
+        CaOptions options = manager.Options.Ca;
+        IExternalAuthority? external = manager.Options.ExternalAuthority;
+        var nodes = new NodeCaService(
+            manager.Writer,
+            options,
+            manager.Issuer,
+            manager.CreateMailbox("ca"),
+            manager.CreateLogger<NodeCaService>(),
+            external
+        );
+        manager.Parts.Add(nodes);
+
+        ILogger rootLogger = manager.CreateLogger<RootRotationManager>();
+        manager.Parts.Add(
+            new RootRotationManager(manager.Writer, options, manager.Issuer, manager.Statuses, manager.CreateMailbox("roots"), rootLogger)
+        );
+
+        ILogger clientLogger = manager.CreateLogger<ClientsService>();
+        var clients = new ClientsService(
+            manager.Writer,
+            manager.Issuer,
+            manager.Time,
+            manager.Statuses,
+            manager.Group.ReadAsync,
+            clientLogger,
+            external
+        );
+        manager.LeaderServices.Add(CA.BindService(new CaService(manager.Writer)));
+        manager.LeaderServices.Add(NodeCA.BindService(nodes));
+        manager.LeaderServices.Add(Api.Ext.Clients.BindService(clients));
+    }
+}

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager.ControlApi;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>The calls with which users read and change objects, and the history of these changes.</summary>
+internal sealed class ControlApiFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind];
+
+    public override void AddTo(FeatureContext manager)
+    {
+        var options = new ControlServiceOptions { CanChangeManagers = manager.Group.CanChange, Features = manager.Options.EnabledFeatures };
+        var control = new ControlService(
+            manager.Writer,
+            manager.Issuer,
+            options,
+            manager.Statuses,
+            manager.Group.ReadAsync,
+            manager.Options.ExternalAuthority,
+            manager.Time
+        );
+        manager.LeaderServices.Add(Control.BindService(control).With(manager.SecondCluster, new TraceFilter(manager.Time)));
+        manager.LeaderServices.Add(Api.Ext.Revisions.BindService(new RevisionService(manager.Writer, manager.Admission)));
+    }
+}

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Store;
+
+namespace Swarm.Manager.ControlApi;
+
+/// <summary>Finds the spec to which a user wants to return a service.</summary>
+internal static class Rollbacks
+{
+    private const string Message = "manually requested rollback";
+
+    /// <summary>Gets the change that swaps the current and the previous spec of a service, with their versions.</summary>
+    public static SpecRequest ToPrevious(Service stored)
+    {
+        ServiceSpec previous = stored.PreviousSpec ?? throw ControlRules.ServiceRollback.Rejection(stored.Id);
+        return new SpecRequest(SpecCause.Rollback, stored, previous) { Version = stored.PreviousSpecVersion, Message = Message };
+    }
+
+    /// <summary>Gets the change that returns a service to one of its revisions. Null if the service already has this revision.</summary>
+    public static SpecRequest? ToRevision(IStoreTransaction tx, Service stored, ulong number)
+    {
+        string? name = stored.Spec?.Annotations?.Name;
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.StoreAll(tx, stored);
+        if (history.FirstOrDefault(r => r.Number == number) is not { } revision)
+        {
+            string numbers = string.Join(", ", history.Select(static r => r.Number));
+            throw ControlRules.ServiceRevision.Rejection(name, number, $"its history has the revisions {numbers}");
+        }
+
+        ServiceSpec spec = revision.Spec
+            ?? throw ControlRules.ServiceRevision.Rejection(name, number, "its spec was too large for the history");
+        if (ServiceRevisions.FindCurrent(stored, history)?.Number == number)
+        {
+            return null;
+        }
+
+        // The history contains no credentials for registries. The current credentials are also the newest.
+        if (spec.Task?.Container is { } container && stored.Spec?.Task?.Container?.PullOptions is { } credentials)
+        {
+            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
+        }
+
+        ObjectVersion? version = revision.SpecVersion > 0 ? new ObjectVersion { Index = revision.SpecVersion } : null;
+        return new SpecRequest(SpecCause.Rollback, stored, spec) { Version = version, Message = Message };
+    }
+}

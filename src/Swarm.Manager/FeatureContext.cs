@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>What a <see cref="ManagerFeature"/> can use of a new manager. Use it only while the manager is created.</summary>
+internal sealed record FeatureContext : ManagerContext
+{
+    public FeatureContext(ManagerContext context)
+        : base(context) { }
+
+    /// <summary>Gets the managers that share the log.</summary>
+    public required IManagerGroup Group { get; init; }
+
+    /// <summary>Gets the only way to change the spec of a service.</summary>
+    public required ServiceAdmission Admission { get; init; }
+
+    /// <summary>Gets the service that sends requests to the nodes.</summary>
+    public required NodeRequestsService NodeRequests { get; init; }
+
+    /// <summary>Gets the filter that rejects changes while this cluster has taken the place of a member of another cluster.</summary>
+    public required SecondClusterGuard SecondCluster { get; init; }
+
+    /// <summary>Gets the gRPC services that only the leader executes. The other managers forward their calls.</summary>
+    public List<ServerServiceDefinition> LeaderServices { get; } = [];
+
+    /// <summary>Gets the gRPC services that each manager executes itself.</summary>
+    public List<ServerServiceDefinition> OwnServices { get; } = [];
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Publishes services by host name and path, and gets their certificates. <see cref="LabelReader"/> reads the labels.</summary>
+internal sealed class GatewayFeature : ManagerFeature
+{
+    public override IReadOnlyList<string> ResourceKinds => [HostRecords.Kind];
+
+    // The failed update has released an address, and another service has taken it. The rest of the rollback is still useful.
+    public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)
+    {
+        if (change.Cause != SpecCause.AutomaticRollback || GatewayAddresses.FindTaken(state, change) is not { } taken)
+        {
+            return change;
+        }
+
+        return change with
+        {
+            Spec = GatewayAddresses.KeepLabels(change.Spec, change.Service),
+
+            // This is no longer the previous spec, so it needs a new version.
+            Version = null,
+            Message =
+                $"{change.Message}. The labels for gateways stay, because service {taken.Service} is now published at {taken.Address}",
+        };
+    }
+
+    public override void CheckSpec(IStoreReader state, SpecRequest change) => GatewayChecks.CheckService(state, change);
+
+    public override void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed)
+    {
+        switch (stored)
+        {
+            case Node node when changed is Node updated:
+                GatewayChecks.CheckNode(state, caller, node, updated);
+                break;
+            case Cluster cluster when changed is Cluster updated:
+                GatewayChecks.CheckCluster(state, caller, cluster, updated);
+                break;
+            case Secret secret:
+                GatewayChecks.CheckSecret(state, caller, secret, isRemoval: changed is null);
+                break;
+        }
+    }
+
+    public override void AddTo(FeatureContext manager)
+    {
+        var service = new GatewayService(manager.Writer);
+        manager.LeaderServices.Add(Api.Ext.Gateways.BindService(service));
+
+        Mailbox mailbox = manager.CreateMailbox("hosts");
+        ILogger logger = manager.CreateLogger<HostKeeper>();
+        manager.AddReactor<HostKeeper>(mailbox, () =>
+            new HostKeeper(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger)
+        );
+    }
+}

@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Manager;
+
+/// <summary>The errors of <see cref="GatewayChecks"/>.</summary>
+internal static class GatewayRules
+{
+    public static readonly SpecRule Administrator = new(
+        "gateway-administrator",
+        SwarmErrorCode.PermissionDenied,
+        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file"
+    );
+
+    public static readonly SpecRule Setting = new("gateway-setting", SwarmErrorCode.InvalidArgument, "{0}");
+
+    public static readonly SpecRule HostTaken = new(
+        "host-taken",
+        SwarmErrorCode.InvalidArgument,
+        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path
+    );
+}

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
+namespace Swarm.Manager;
+
+/// <summary>Passes the logs of tasks from the nodes to the clients.</summary>
+internal sealed class LogFeature : ManagerFeature
+{
+    public override void AddTo(FeatureContext manager)
+    {
+        var broker = new LogBrokerService(
+            manager.Writer,
+            manager.Options.LogBroker,
+            manager.CreateMailbox("logs"),
+            manager.Ids,
+            manager.CreateLogger<LogBrokerService>()
+        );
+        manager.Parts.Add(broker);
+        manager.LeaderServices.Add(LogBroker.BindService(broker));
+        manager.LeaderServices.Add(Logs.BindService(new LogsService(broker)));
+    }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Rpc;
+using Swarm.Specs;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Everything that one feature adds to a manager: kinds of resources, rules, controllers, background parts and gRPC services.
+/// <see cref="SwarmManager.AllFeatures"/> lists the features. A feature has no state, so all managers of a process share it. Thread-safe.
+/// </summary>
+/// <remarks>The rules run in the writer of the store. So they must be pure functions of their arguments.</remarks>
+internal abstract class ManagerFeature
+{
+    /// <summary>Gets the names by which other nodes recognize this feature in <c>Peer.Capabilities</c>.</summary>
+    public virtual IReadOnlyList<string> Capabilities => [];
+
+    /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them, and backups do not contain them.</summary>
+    public virtual IReadOnlyList<string> ResourceKinds => [];
+
+    /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
+    public virtual IReadOnlyList<Func<IController>> Controllers => [];
+
+    /// <summary>Changes the spec of a service before it is checked. Does not run for a restore.</summary>
+    /// <returns>The change, or a copy with another spec.</returns>
+    public virtual SpecRequest AdjustSpec(IStoreReader state, SpecRequest change) => change;
+
+    /// <summary>Checks the spec of a service, including the labels of this feature.</summary>
+    /// <exception cref="SwarmException">The spec is rejected. Use a <see cref="SpecRule"/> to create the error.</exception>
+    public virtual void CheckSpec(IStoreReader state, SpecRequest change) { }
+
+    /// <summary>Checks a request that removes an object, or changes an object that is not a service.</summary>
+    /// <param name="state">The state before the request.</param>
+    /// <param name="caller">The caller of the API. Null if code in this process calls the service without a server.</param>
+    /// <param name="stored">The stored object.</param>
+    /// <param name="changed">The object after the request. Null for a removal.</param>
+    /// <exception cref="SwarmException">The request is rejected.</exception>
+    public virtual void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed) { }
+
+    /// <summary>Gets whether only this feature has changed a service since a version. A user can then still update this version.</summary>
+    public virtual bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) => false;
+
+    /// <summary>Adds the background parts and the gRPC services to a new manager. <see cref="MethodRoles"/> must list each method.</summary>
+    public virtual void AddTo(FeatureContext manager) { }
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>Removes the decisions of scaling after their service was removed. Not thread-safe.</summary>
+internal sealed class ScalingRecordRemoval : IController
+{
+    private readonly WorkQueue<string> _services = new();
+
+    public string Name => "scaling-history";
+
+    public void Initialize(IControllerInitContext context) => context.ForEach<Resource>(Enqueue);
+
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change is { Action: ChangeAction.Create, New: Resource created })
+        {
+            Enqueue(created);
+        }
+        else if (change is { Action: ChangeAction.Remove, Old: Service removed })
+        {
+            _services.Add(removed.Id);
+        }
+    }
+
+    public bool Reconcile(IControllerContext context) => !_services.TryProcessAll(context, TryRemove);
+
+    private static bool TryRemove(IControllerContext context, string serviceId)
+    {
+        Resource? record = context.Head.GetByName<Resource>(ScalingRecords.GetName(serviceId));
+        if (record is null || context.Head.Get<Service>(serviceId) is not null)
+        {
+            return true;
+        }
+
+        return context.TryUpdateOrSkip(record, tx => tx.Remove<Resource>(record.Id));
+    }
+
+    private void Enqueue(Resource resource)
+    {
+        if (ScalingRecords.GetServiceId(resource) is { } serviceId)
+        {
+            _services.Add(serviceId);
+        }
+    }
+}

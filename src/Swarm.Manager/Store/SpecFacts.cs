@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>What features have added to a spec, as far as the orchestration must know it. Thread-safe.</summary>
+/// <remarks>These answers follow from the stored objects alone. So they do not depend on the features of the present leader.</remarks>
+internal static class SpecFacts
+{
+    private static readonly EndpointSpec NoEndpoint = new();
+
+    /// <summary>Gets whether the managers have chosen the number of replicas, and not a user.</summary>
+    public static bool HasChosenReplicas(this ServiceSpec spec) =>
+        LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
+
+    /// <summary>Gets whether a new task of a spec would get the same ports as a task: the published ones, and the one for gateways.</summary>
+    public static bool HasPortsOf(this ClusterTask task, ServiceSpec? spec) =>
+        (task.Endpoint?.Spec ?? NoEndpoint).Equals(spec?.Endpoint ?? NoEndpoint) && GatewayPort.Of(task) == GatewayPort.Of(spec);
+}

@@ -1,0 +1,18 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+
+namespace Swarm.Manager;
+
+/// <summary>Creates, attaches and deletes cluster volumes with their storage plugins.</summary>
+internal sealed class VolumeFeature : ManagerFeature
+{
+    public override void AddTo(FeatureContext manager)
+    {
+        SwarmManagerOptions options = manager.Options;
+        ILogger logger = manager.CreateLogger<VolumeManager>();
+        manager.Parts.Add(
+            new VolumeManager(manager.Writer, options.VolumePlugins, options.VolumeCallTimeout, manager.CreateMailbox("volumes"), logger)
+        );
+    }
+}
