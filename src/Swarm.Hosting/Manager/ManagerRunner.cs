@@ -182,7 +182,17 @@ internal sealed class ManagerRunner(
             return false;
         }
 
-        return await new ManagerProbe(context.CreateConnector(), context.Time).RespondsAsync(nodeId, former, cancellationToken);
+        // The original can have moved, too, before the copy of its log was made.
+        IEnumerable<string> addresses = (await managers.FindAsync(isRequired: false, cancellationToken)).Prepend(former).Distinct();
+        var probe = new ManagerProbe(context.CreateConnector(), context.Time);
+        Task<bool>[] calls = [.. addresses.Select(at => probe.RespondsAsync(nodeId, at, cancellationToken))];
+        bool responds = false;
+        foreach (Task<bool> call in calls)
+        {
+            responds |= await call;
+        }
+
+        return responds;
     }
 
     private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) =>

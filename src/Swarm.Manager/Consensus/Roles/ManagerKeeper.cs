@@ -82,7 +82,7 @@ internal sealed class ManagerKeeper : IStartable
                 {
                     Action<ILogger, string, string, string> log = change.Kind switch
                     {
-                        ManagerChangeKind.Promote => ConsensusLog.NodePromoted,
+                        ManagerChangeKind.Promote or ManagerChangeKind.CancelDemotion => ConsensusLog.NodePromoted,
                         ManagerChangeKind.Remove => ConsensusLog.FormerNodeRemoved,
                         _ => ConsensusLog.NodeDemoted,
                     };

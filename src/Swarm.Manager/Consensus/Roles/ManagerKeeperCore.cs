@@ -133,6 +133,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private static bool IsHealthy(ManagerMember? member) =>
         member is { IsLearner: false, Reachability: RaftMemberStatus.Types.Reachability.Reachable };
 
+    private static bool HasMajority(IReadOnlyList<ManagerMember> members) =>
+        2 * members.Count(IsHealthy) > members.Count(static m => !m.IsLearner);
+
     private void OnNodeChanged(Node old, Node? node, DateTimeOffset now)
     {
         if (node is null)
@@ -198,7 +201,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         }
 
         _awaySince = awaySince;
-        if (CanChange(managers) && Decide(_candidates, managers, now) is { } change)
+        if (CanChange() && Decide(_candidates, managers, now) is { } change)
         {
             _inFlight = change with { Managers = [.. managers.Select(static n => n.Id)] };
             Outputs.Add(_inFlight);
@@ -208,12 +211,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         NextTimer = isIdle ? null : now + CheckInterval;
     }
 
-    // Only the status list of a leader says who is reachable. A member that is not a manager means that a demotion is in progress.
-    private bool CanChange(Node[] managers) =>
-        _inFlight is null
-        && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId)
-        && 2 * _members.Count(IsHealthy) > _members.Count(static m => !m.IsLearner)
-        && _members.All(m => managers.Any(n => n.Id == m.NodeId));
+    // Only the status list of a leader says who is reachable.
+    private bool CanChange() => _inFlight is null && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId) && HasMajority(_members);
 
     private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
     {
@@ -221,6 +220,13 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         bool IsLost(Node node) =>
             FindSuccessor(node) is not null
             || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ReplacementDelay);
+
+        // A member that is not a manager means that a demotion is in progress.
+        ManagerMember[] leaving = [.. _members.Where(m => !managers.Any(n => n.Id == m.NodeId))];
+        if (leaving.Length > 0)
+        {
+            return managers.Any(IsLost) ? CancelBlockedDemotion(candidates, leaving) : null;
+        }
 
         Node[] joining = Array.FindAll(managers, n => FindMember(n) is not { IsLearner: false });
         if (joining.Length > 0)
@@ -279,6 +285,15 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
     }
 
+    // Another manager was lost during the demotion, and the majority now needs the leaving member.
+    private ManagerChange? CancelBlockedDemotion(ManagerCandidates candidates, ManagerMember[] leaving)
+    {
+        ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasMajority([.. _members.Except([member])]));
+        return needed is not null && candidates.View.Get<Node>(needed.NodeId) is { } node
+            ? new(ManagerChangeKind.CancelDemotion, node, "its demotion cannot complete, because another manager is lost")
+            : null;
+    }
+
     // A manager moves in two steps: first the promotion, then the demotion. Each move lowers the overlap, so the moves end.
     private ManagerChange Improve(ManagerSite[] managers, ManagerCandidates candidates, int target)
     {
@@ -318,6 +333,7 @@ internal enum ManagerChangeKind
     Promote,
     Demote,
     CancelPromotion,
+    CancelDemotion,
     Remove,
 }
 
@@ -351,7 +367,7 @@ internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string R
         }
 
         NodeSpec spec = node.Spec.Clone();
-        spec.DesiredRole = Kind == ManagerChangeKind.Promote ? NodeRole.Manager : NodeRole.Worker;
+        spec.DesiredRole = Kind is ManagerChangeKind.Promote or ManagerChangeKind.CancelDemotion ? NodeRole.Manager : NodeRole.Worker;
         NodeCommands.CheckRole(tx, node, spec.DesiredRole, canChange: true, members);
         tx.Update(node.WithSpec(spec));
         return true;

@@ -218,6 +218,12 @@ internal sealed class KeeperWorld(int wanted)
         string id = change.Node.Id;
         int voters = _group.Count(static m => m.Value);
         Assert.True(HasMajority, "a change without a majority");
+        if (change.Kind == ManagerChangeKind.CancelDemotion)
+        {
+            Assert.True(IsOn(id) && GetTolerance(without: id) < 0, "the demotion can complete");
+            return;
+        }
+
         Assert.True(_group.Keys.All(member => IsManager(State.Get<Node>(member)!)), "a change during a demotion");
         if (change.Kind == ManagerChangeKind.CancelPromotion)
         {

@@ -189,6 +189,19 @@ public sealed class ManagerKeeperCoreTests
     }
 
     [Fact]
+    public void Manager_IsLostDuringTheDemotionOfAnother_TheDemotionIsCancelled()
+    {
+        var world = KeeperWorld.Create(3, "abc", "d");
+        world.SetRole("b", NodeRole.Worker);
+        world.TurnOff("c");
+
+        world.Run(6 * Minute);
+
+        Assert.Equal(["CancelDemotion b", "Demote c", "Promote d"], world.Changes);
+        Assert.Equal("a b d", world.Voters);
+    }
+
+    [Fact]
     public void Promotion_ThatDoesNotComplete_IsCancelled_AndAnotherNodeIsPromoted()
     {
         var world = KeeperWorld.Create(3, "a", "bcd");
