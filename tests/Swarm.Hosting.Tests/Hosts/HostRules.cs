@@ -27,6 +27,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     private readonly Dictionary<ulong, DateTimeOffset> _lastWorked = [];
     private IReadOnlyList<ulong> _voters = [];
 
+    private ulong _term;
     private DateTimeOffset? _fewVotersSince;
     private DateTimeOffset? _firstPlanned;
     private Resource? _schedule;
@@ -37,8 +38,10 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     /// <exception cref="BrokenRuleException">A rule does not hold.</exception>
     public void Observe()
     {
-        if (hosts.Leader is { } leader)
+        // A paused manager can still believe that it is the leader.
+        if (hosts.Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
+            _term = leader.Node.Manager.Writer.LeadingTerm;
             _voters = leader.Node.Consensus!.Node.Members.Voters;
         }
 
