@@ -27,7 +27,8 @@ internal static class NodeInstances
     /// <summary>Checks whether a description comes from a program that started while the program of the node was running.</summary>
     public static bool IsCopy(Node stored, NodeDescription? sent)
     {
-        if (stored.Status?.State == NodeStatus.Types.State.Ready && IsOtherMachine(stored.Description, sent))
+        // A node is not READY for a moment when it opens a new session.
+        if (stored.Status?.State != NodeStatus.Types.State.Down && IsOtherMachine(stored.Description, sent))
         {
             return true;
         }

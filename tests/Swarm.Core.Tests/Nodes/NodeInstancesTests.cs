@@ -34,9 +34,11 @@ public sealed class NodeInstancesTests
 
     [Theory]
     [InlineData(State.Ready, "other", true)]
+    [InlineData(State.Disconnected, "other", true)]
+    [InlineData(State.Unknown, "other", true)]
     [InlineData(State.Ready, "first", false)]
     [InlineData(State.Down, "other", false)]
-    public void NewProgram_OnAnotherMachineOfTheVolumePlugin_IsACopyWhileTheNodeIsReady(State state, string machine, bool isCopy)
+    public void NewProgram_OnAnotherMachineOfTheVolumePlugin_IsACopyUntilTheNodeIsDown(State state, string machine, bool isCopy)
     {
         var node = new Node
         {

@@ -13,7 +13,11 @@ internal sealed class SimulatedAuthority(SimulationLoop loop)
     // Keys and signatures have random lengths. The same seed must give log entries of the same size.
     private const int PemLength = 1_000;
 
+    // This fault must end like all others. After more failures, the leader waits longer than a simulation lasts.
+    private const int MaxFailures = 3;
+
     private readonly SeededRandom _random = loop.ForkRandom();
+    private int _failures;
 
     public int Issued { get; private set; }
 
@@ -25,7 +29,7 @@ internal sealed class SimulatedAuthority(SimulationLoop loop)
             return new AcmeResult("", "the clock of the leader is wrong");
         }
 
-        if (_random.Next(8) == 0)
+        if (_random.Next(8) == 0 && ++_failures <= MaxFailures)
         {
             return new AcmeResult("", "the authority does not respond");
         }
