@@ -19,7 +19,7 @@ internal abstract class ManagerFeature
     /// <summary>Gets the names by which other nodes recognize this feature in <c>Peer.Capabilities</c>.</summary>
     public virtual IReadOnlyList<string> Capabilities => [];
 
-    /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them, and backups do not contain them.</summary>
+    /// <summary>Gets the kinds of resources that only this feature writes. Users cannot change them, and backups omit them.</summary>
     public virtual IReadOnlyList<string> ResourceKinds => [];
 
     /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
@@ -44,6 +44,6 @@ internal abstract class ManagerFeature
     /// <summary>Gets whether only this feature has changed a service since a version. A user can then still update this version.</summary>
     public virtual bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) => false;
 
-    /// <summary>Adds the background parts and the gRPC services to a new manager. <see cref="MethodRoles"/> must list each method.</summary>
+    /// <summary>Adds background parts and gRPC services to a new manager. <see cref="MethodRoles"/> must list each method.</summary>
     public virtual void AddTo(FeatureContext manager) { }
 }

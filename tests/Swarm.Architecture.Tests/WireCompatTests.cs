@@ -47,7 +47,7 @@ public sealed partial class WireCompatTests
     [Fact]
     public void RejectedRequests_AreTheRulesThatSayUnimplemented()
     {
-        Type rules = typeof(SwarmManager).Assembly.GetType("Swarm.Manager.ControlApi.ControlRules", throwOnError: true)!;
+        Type rules = typeof(SwarmManager).Assembly.GetType("Swarm.Manager.ControlRules", throwOnError: true)!;
         IEnumerable<(string, string)> inCode = new[] { rules, typeof(SpecRules) }
             .SelectMany(t => t.GetFields(BindingFlags.Static | BindingFlags.Public))
             .Select(f => f.GetValue(null))

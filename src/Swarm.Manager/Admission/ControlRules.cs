@@ -6,8 +6,8 @@ using static Swarm.Core.SwarmErrorCode;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The rules for requests that need the store. A feature has its own rules. <see cref="SpecRules"/> contains the rules for specs. If SwarmKit has the same rule,
-/// the message is the same.
+/// The rules for requests that need the store. A feature has its own rules, and <see cref="SpecRules"/> contains the rules for specs. If
+/// SwarmKit has the same rule, the message is the same.
 /// </summary>
 internal static class ControlRules
 {

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
 using Swarm.Orchestration.Jobs;
 using Swarm.Store;
 using Extension = Swarm.Api.Objects.Extension;

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Backups;
 using Swarm.Rpc;

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Grpc;

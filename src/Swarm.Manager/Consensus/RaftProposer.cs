@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Store;

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Orchestration;
 using Swarm.Security;
-using Swarm.Store;
 
 namespace Swarm.Manager.ControlApi;
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 
 namespace Swarm.Manager;
 

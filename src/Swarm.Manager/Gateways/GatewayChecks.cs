@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -61,7 +60,7 @@ internal static class GatewayChecks
         }
     }
 
-    /// <summary>Checks a change or the removal of a secret. For the secrets of the managers, both lead to new requests to the authority.</summary>
+    /// <summary>Checks a change or the removal of a secret. For the managers' secrets, both cause new requests to the authority.</summary>
     public static void CheckSecret(IStoreReader state, ICallerIdentity? caller, Secret stored, bool isRemoval)
     {
         string name = stored.Spec?.Annotations?.Name ?? "";

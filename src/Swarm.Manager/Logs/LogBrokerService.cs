@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Store;

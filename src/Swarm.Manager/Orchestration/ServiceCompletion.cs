@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
 using Swarm.Store;
 
 namespace Swarm.Orchestration;

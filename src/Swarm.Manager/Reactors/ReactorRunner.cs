@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Specs;
 using Swarm.Store;

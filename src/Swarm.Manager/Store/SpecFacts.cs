@@ -15,7 +15,7 @@ internal static class SpecFacts
     public static bool HasChosenReplicas(this ServiceSpec spec) =>
         LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
 
-    /// <summary>Gets whether a new task of a spec would get the same ports as a task: the published ones, and the one for gateways.</summary>
+    /// <summary>Gets whether a task has the ports that a spec needs: the published ones, and the one for gateways.</summary>
     public static bool HasPortsOf(this ClusterTask task, ServiceSpec? spec) =>
         (task.Endpoint?.Spec ?? NoEndpoint).Equals(spec?.Endpoint ?? NoEndpoint) && GatewayPort.Of(task) == GatewayPort.Of(spec);
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using ControllerType = Swarm.Api.Csi.ControllerServiceCapability.Types.RPC.Types.Type;
 using Csi = Swarm.Api.Csi;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 
 namespace Swarm.Manager;
 

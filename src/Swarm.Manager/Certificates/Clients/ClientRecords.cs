@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
 using Swarm.Orchestration;
 using Swarm.Security;
 using Swarm.Store;

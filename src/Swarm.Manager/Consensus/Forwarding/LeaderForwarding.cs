@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Frozen;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;

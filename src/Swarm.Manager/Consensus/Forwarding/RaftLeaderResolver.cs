@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 using Swarm.Rpc;
 using Swarm.Store;
 

@@ -2,7 +2,6 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 

@@ -2,7 +2,6 @@
 using System.Reflection;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft.Grpc;
 using Swarm.Rpc;

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Rpc;

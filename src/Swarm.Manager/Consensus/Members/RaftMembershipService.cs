@@ -2,7 +2,6 @@
 using System.Net;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 

@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Security;

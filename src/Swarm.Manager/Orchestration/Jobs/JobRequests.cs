@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
 using Swarm.Store;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 

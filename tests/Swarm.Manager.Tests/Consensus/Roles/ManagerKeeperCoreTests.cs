@@ -348,7 +348,8 @@ public sealed class ManagerKeeperCoreTests
             kinds.UnionWith(world.Changes.Select(static c => c.Split(' ')[0]));
         });
 
-        Assert.Equal(Enum.GetNames<ManagerChangeKind>().Order(), kinds.Order());
+        // A blocked demotion needs two faults in the same second, so it has its own test.
+        Assert.Empty(Enum.GetNames<ManagerChangeKind>().Except([.. kinds, nameof(ManagerChangeKind.CancelDemotion)]));
     }
 
     private static void Disturb(KeeperWorld world, SeededRandom random, string newId)
