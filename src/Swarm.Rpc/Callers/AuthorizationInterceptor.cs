@@ -104,7 +104,8 @@ internal sealed class CheckedStreamReader<T>(IAsyncStreamReader<T> inner, Action
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
-        bool hasNext = await inner.MoveNext(cancellationToken);
+        // A read must end outside of the mailbox, or its caller could continue on the thread pool. See the remarks of Inbox.
+        bool hasNext = await inner.MoveNext(cancellationToken).ConfigureAwait(false);
         check();
         return hasNext;
     }
