@@ -35,6 +35,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     // A new leader does not report too few nodes during this time, because the nodes of a new cluster are still joining.
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
 
+    // The time for which a node must stay READY before it replaces a newer node of its machine.
+    private static readonly TimeSpan ReturnWait = TimeSpan.FromMinutes(1);
+
     // If a timer is later than this, the leader was paused. It does not know who was reachable in that time.
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(10);
 
@@ -51,6 +54,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private string _choiceOfOperator = "";
     private int _reportedCount;
     private DateTimeOffset _reportsFrom;
+    private string? _replacedId;
+    private DateTimeOffset _replacedSince;
 
     // Null unless this manager is the leader.
     private ManagerCandidates? _candidates;
@@ -161,6 +166,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private void RestartDelays()
     {
         _awaySince.Clear();
+        _replacedId = null;
         _improvableSince = null;
     }
 
@@ -207,7 +213,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             Outputs.Add(_inFlight);
         }
 
-        bool isIdle = _inFlight is null && _awaySince.Count == 0 && _improvableSince is null && _pauses.Next is null && now >= _reportsFrom;
+        bool hasDelay = _awaySince.Count > 0 || _improvableSince is not null || _replacedId is not null || _pauses.Next is not null;
+        bool isIdle = _inFlight is null && !hasDelay && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
     }
 
@@ -269,9 +276,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             return new(ManagerChangeKind.Promote, best, $"the cluster has {managers.Length} of {wanted} managers");
         }
 
-        if (candidates.FindReplacedWorker() is { } former)
+        if (DecideRemoval(candidates, now) is { } removal)
         {
-            return new(ManagerChangeKind.Remove, former, DescribeSuccessor(FindSuccessor(former)!));
+            return removal;
         }
 
         // A node that was just demoted can become a manager again soon.
@@ -283,6 +290,26 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         bool canImprove = _awaySince.Count == 0 && (managers.Length > target || candidates.HasBetter);
         _improvableSince = canImprove ? _improvableSince ?? now : null;
         return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
+    }
+
+    private ManagerChange? DecideRemoval(ManagerCandidates candidates, DateTimeOffset now)
+    {
+        Node? former = candidates.FindReplacedWorker();
+        if (former?.Id != _replacedId)
+        {
+            _replacedId = former?.Id;
+            _replacedSince = now;
+        }
+
+        if (former is null)
+        {
+            return null;
+        }
+
+        // An older node can be READY only because its heartbeats are not yet missed, while the newer one has a short problem.
+        Node next = candidates.FindSuccessor(former)!;
+        bool isNextNewer = next.Meta?.CreatedAt.ToTime() > former.Meta?.CreatedAt.ToTime();
+        return isNextNewer || now - _replacedSince >= ReturnWait ? new(ManagerChangeKind.Remove, former, DescribeSuccessor(next)) : null;
     }
 
     // Another manager was lost during the demotion, and the majority now needs the leaving member.

@@ -244,18 +244,26 @@ public sealed class ManagerKeeperCoreTests
         Assert.Equal("a c n", world.Voters);
     }
 
-    [Fact]
-    public void Machine_ReturnsToItsFormerNode_TheNewerNodeIsRemoved()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void NewerNodeOfAMachine_IsDown_IsRemovedOnlyIfTheOlderOneStaysReady(bool hasReturned)
     {
         var world = KeeperWorld.Create(1, "a", "b");
         world.Run(10 * Minute);
         world.Add("n", "host-b:4242", hostname: "b");
         world.Run(10);
         world.TurnOff("n");
+        world.Run(20);
+        if (!hasReturned)
+        {
+            world.TurnOff("b");
+        }
 
-        world.Run(10);
+        world.Run(Minute);
 
-        Assert.Equal(["Remove n"], world.Changes);
+        Assert.Equal(hasReturned ? ["Remove n"] : [], world.Changes);
+        Assert.Null(world.Core.NextTimer);
     }
 
     [Theory]
