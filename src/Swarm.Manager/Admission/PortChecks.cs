@@ -11,17 +11,25 @@ namespace Swarm.Manager;
 internal static class PortChecks
 {
     /// <summary>Rejects a port that another service or the tunnels use, or that needs a missing ingress network.</summary>
-    public static void CheckAvailable(IStoreReader state, SpecRequest change)
+    public static void CheckAvailable(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
-        ControlRules.PortIngressNetwork.Require(!NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null);
+        violations.Require(
+            ControlRules.PortIngressNetwork,
+            !NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null
+        );
         uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
         foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
         {
-            ControlRules.PortDataPath.Require(port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels, tunnels);
+            violations.Require(
+                ControlRules.PortDataPath,
+                port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels,
+                tunnels
+            );
             if (FindUser(state, port, change.Service.Id) is { } other)
             {
-                throw ControlRules.PortTaken.Rejection(
+                violations.Add(
+                    ControlRules.PortTaken,
                     port.PublishedPort,
                     other.Spec?.Annotations?.Name,
                     other.Id,
@@ -33,7 +41,7 @@ internal static class PortChecks
 
     /// <summary>Rejects a port on all nodes that the managers or the Docker Engines use there.</summary>
     /// <remarks>A service can keep its ports. Otherwise a new manager or Docker Engine would prevent all changes of this service.</remarks>
-    public static void CheckUnreserved(IStoreReader state, SpecRequest change)
+    public static void CheckUnreserved(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
         ServiceSpec? stored = change.StoredSpec;
@@ -47,12 +55,14 @@ internal static class PortChecks
                 continue;
             }
 
-            ControlRules.PortManager.Require(
+            violations.Require(
+                ControlRules.PortManager,
                 port.Protocol != PortConfig.Types.Protocol.Tcp
                     || !change.Managers.Any(m => m.Addr.EndsWith($":{port.PublishedPort}", StringComparison.Ordinal)),
                 port.PublishedPort
             );
-            ControlRules.PortGossip.Require(
+            violations.Require(
+                ControlRules.PortGossip,
                 port.PublishedPort != DockerWorkers.GossipPort
                     || port.Protocol == PortConfig.Types.Protocol.Sctp
                     || !state.All<Node>().Any(static n => DockerWorkers.IsDockerEngine(n) || DockerWorkers.HasGossip(n)),

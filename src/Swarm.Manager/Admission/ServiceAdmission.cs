@@ -16,25 +16,6 @@ namespace Swarm.Manager;
 /// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
 internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, ManagerStatusList managers)
 {
-    private readonly Func<IStoreReader, SpecRequest, SpecRequest>[] _adjustments =
-    [
-        ServiceReferences.ResolveNetworks,
-        .. features.Select(static Func<IStoreReader, SpecRequest, SpecRequest> (feature) => feature.AdjustSpec),
-        KeepStoredForm,
-    ];
-
-    private readonly Action<IStoreReader, SpecRequest>[] _checks =
-    [
-        CheckNameAndMode,
-        ServiceReferences.CheckNetworks,
-        PortChecks.CheckAvailable,
-        PortChecks.CheckUnreserved,
-        ServiceReferences.CheckSecretsAndConfigs,
-        ServiceReferences.CheckStartOrder,
-        CheckDeprecatedNetworks,
-        .. features.Select(static Action<IStoreReader, SpecRequest> (feature) => feature.CheckSpec),
-    ];
-
     /// <summary>Runs the rules, and writes the service.</summary>
     /// <returns>The written service.</returns>
     /// <exception cref="SwarmException">A rule rejects the spec.</exception>
@@ -69,57 +50,56 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         // An interrupted restore continues only if the stored services are equal to those in the backup.
         if (change.Cause != SpecCause.Restore)
         {
-            foreach (Func<IStoreReader, SpecRequest, SpecRequest> adjust in _adjustments)
-            {
-                change = adjust(state, change);
-            }
+            change = Adjust(state, change);
         }
 
-        foreach (Action<IStoreReader, SpecRequest> check in _checks)
+        SpecViolations violations = FindViolations(state, change);
+        if (!violations.IsEmpty && !change.IsFromUser)
         {
-            if (FindRejection(check, state, change) is { } rejection && !IsOldViolation(check, state, change, rejection))
-            {
-                throw rejection;
-            }
+            violations.RemoveAll(FindOldViolations(state, change));
         }
 
+        violations.ThrowIfAny();
         return change;
     }
 
-    private static SwarmException? FindRejection(Action<IStoreReader, SpecRequest> check, IStoreReader state, SpecRequest change)
+    private SpecRequest Adjust(IStoreReader state, SpecRequest change)
     {
-        try
+        change = ServiceReferences.ResolveNetworks(state, change);
+        foreach (ManagerFeature feature in features)
         {
-            check(state, change);
-            return null;
+            change = feature.AdjustSpec(state, change);
         }
-        catch (SwarmException rejection)
+
+        return KeepStoredForm(change);
+    }
+
+    private SpecViolations FindViolations(IStoreReader state, SpecRequest change)
+    {
+        var violations = new SpecViolations();
+        CheckNameAndMode(state, change, violations);
+        ServiceReferences.CheckNetworks(state, change, violations);
+        PortChecks.CheckAvailable(state, change, violations);
+        PortChecks.CheckUnreserved(state, change, violations);
+        ServiceReferences.CheckSecretsAndConfigs(state, change, violations);
+        ServiceReferences.CheckStartOrder(state, change, violations);
+        CheckDeprecatedNetworks(change, violations);
+        foreach (ManagerFeature feature in features)
         {
-            return rejection;
+            violations.Collect(() => feature.CheckSpec(state, change));
         }
+
+        return violations;
     }
 
     // A service can violate a rule without a change of its spec, or come from SwarmKit, which has fewer rules. It must still scale, and its
     // backup must still be usable. Kubernetes calls this validation ratcheting.
-    private static bool IsOldViolation(
-        Action<IStoreReader, SpecRequest> check,
-        IStoreReader state,
-        SpecRequest change,
-        SwarmException rejection
-    )
-    {
-        if (change.IsFromUser)
-        {
-            return false;
-        }
+    private SpecViolations FindOldViolations(IStoreReader state, SpecRequest change) =>
+        change.Backup is { } backup
+            ? FindViolations(backup, change with { Managers = [] })
+            : FindViolations(state, change with { Spec = change.Service.Spec });
 
-        SwarmException? before = change.Backup is { } backup
-            ? FindRejection(check, backup, change with { Managers = [] })
-            : FindRejection(check, state, change with { Spec = change.Service.Spec });
-        return before is not null && before.Reason == rejection.Reason && before.Arguments.SequenceEqual(rejection.Arguments);
-    }
-
-    private static SpecRequest KeepStoredForm(IStoreReader state, SpecRequest change)
+    private static SpecRequest KeepStoredForm(SpecRequest change)
     {
         if (change.Cause != SpecCause.Update)
         {
@@ -131,21 +111,21 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         return change with { Spec = spec };
     }
 
-    private static void CheckNameAndMode(IStoreReader state, SpecRequest change)
+    private static void CheckNameAndMode(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         string name = change.Spec.Annotations.Name;
         if (change.StoredSpec is { } stored)
         {
-            ControlRules.ServiceRename.Require(name == stored.Annotations.Name);
-            ControlRules.ServiceModeFixed.Require(change.Spec.ModeCase == stored.ModeCase);
+            violations.Require(ControlRules.ServiceRename, name == stored.Annotations.Name);
+            violations.Require(ControlRules.ServiceModeFixed, change.Spec.ModeCase == stored.ModeCase);
             return;
         }
 
         Service? other = state.GetByName<Service>(name);
-        ControlRules.NameFree.Require(other is null || other.Id == change.Service.Id, "service", name);
+        violations.Require(ControlRules.NameFree, other is null || other.Id == change.Service.Id, "service", name);
     }
 
-    private static void CheckDeprecatedNetworks(IStoreReader state, SpecRequest change)
+    private static void CheckDeprecatedNetworks(SpecRequest change, SpecViolations violations)
     {
         if (change.Cause != SpecCause.Update)
         {
@@ -156,7 +136,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
 #pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.
         bool isUnchanged = change.Spec.Networks.Equals(stored.Networks);
 #pragma warning restore CS0612
-        ControlRules.ServiceNetworksMoved.Require(isUnchanged || !change.Spec.Task.Networks.Equals(stored.Task.Networks));
+        violations.Require(ControlRules.ServiceNetworksMoved, isUnchanged || !change.Spec.Task.Networks.Equals(stored.Task.Networks));
     }
 
     private static Service Store(IStoreTransaction tx, SpecRequest change)

@@ -33,23 +33,23 @@ internal static class ServiceReferences
     }
 
     /// <summary>Rejects networks that are missing, or that the service cannot use.</summary>
-    public static void CheckNetworks(IStoreReader state, SpecRequest change)
+    public static void CheckNetworks(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
-        Network[] networks = [.. (change.Spec.Task?.Networks ?? []).Select(n => GetUsable(state, n))];
+        Network[] networks = [.. (change.Spec.Task?.Networks ?? []).Select(n => FindUsable(state, n, violations)).OfType<Network>()];
         var known = new HashSet<string>(StringComparer.Ordinal);
         Network? twice = Array.Find(networks, n => !known.Add(n.Id));
-        ControlRules.NetworkTwice.Require(twice is null, twice?.Spec?.Annotations?.Name);
+        violations.Require(ControlRules.NetworkTwice, twice is null, twice?.Spec?.Annotations?.Name);
 
         // Tasks in the network of their node have no address in other networks.
         Network? host = Array.Find(networks, static n => n.GetDriver() == NetworkObjects.Host);
         bool usesOthers = networks.Length > 1 || NetworkUsers.NeedsIngress(change.Spec.Endpoint);
-        ControlRules.NetworkHost.Require(host is null || !usesOthers, host?.Spec?.Annotations?.Name);
+        violations.Require(ControlRules.NetworkHost, host is null || !usesOthers, host?.Spec?.Annotations?.Name);
 
 #pragma warning disable CS0612 // Old clients still send networks here.
         foreach (NetworkAttachmentConfig attachment in change.Spec.Networks)
 #pragma warning restore CS0612
         {
-            GetUsable(state, attachment);
+            FindUsable(state, attachment, violations);
         }
     }
 
@@ -68,7 +68,7 @@ internal static class ServiceReferences
     }
 
     /// <summary>Rejects a service that would wait for a service that waits for it. The other services can be created later.</summary>
-    public static void CheckStartOrder(IStoreReader state, SpecRequest change)
+    public static void CheckStartOrder(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
         string own = spec.Annotations.Name;
@@ -77,7 +77,7 @@ internal static class ServiceReferences
         Add(StartOrder.GetServices(spec.Annotations), own);
         while (paths.TryDequeue(out (string Name, string Path) next))
         {
-            ControlRules.StartOrderCycle.Require(!next.Name.Equals(own, StringComparison.OrdinalIgnoreCase), own, next.Path);
+            violations.Require(ControlRules.StartOrderCycle, !next.Name.Equals(own, StringComparison.OrdinalIgnoreCase), own, next.Path);
             if (known.Add(next.Name) && state.GetByName<Service>(next.Name) is { } service)
             {
                 Add(StartOrder.GetServices(service.Spec?.Annotations), next.Path);
@@ -94,7 +94,7 @@ internal static class ServiceReferences
     }
 
     /// <summary>Rejects secrets and configs that are missing, or that the service cannot use.</summary>
-    public static void CheckSecretsAndConfigs(IStoreReader state, SpecRequest change)
+    public static void CheckSecretsAndConfigs(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec service = change.Spec;
         if (service.Task is not { } spec)
@@ -108,12 +108,12 @@ internal static class ServiceReferences
         IEnumerable<(string Id, string Name)> configs = (spec.Container?.Configs ?? [])
             .Select(static c => (c.ConfigId, c.ConfigName))
             .Concat(References(spec, ResourceType.Config));
-        Dictionary<string, Secret> foundSecrets = Find<Secret>(state, secrets, ControlRules.SecretFound);
-        RequireNoKeys(foundSecrets.Values);
-        Dictionary<string, Config> foundConfigs = Find<Config>(state, configs, ControlRules.ConfigFound);
-        SpecValidator.ValidateTemplates(service, foundSecrets, foundConfigs);
-        Versions(service, ResourceType.Secret, foundSecrets.Values.Select(static s => s.Spec?.Annotations));
-        Versions(service, ResourceType.Config, foundConfigs.Values.Select(static c => c.Spec?.Annotations));
+        Dictionary<string, Secret> foundSecrets = Find<Secret>(state, secrets, ControlRules.SecretFound, violations);
+        violations.Collect(() => RequireNoKeys(foundSecrets.Values));
+        Dictionary<string, Config> foundConfigs = Find<Config>(state, configs, ControlRules.ConfigFound, violations);
+        violations.Collect(() => SpecValidator.ValidateTemplates(service, foundSecrets, foundConfigs));
+        CheckFollowed(service, ResourceType.Secret, foundSecrets.Values.Select(static s => s.Spec?.Annotations), violations);
+        CheckFollowed(service, ResourceType.Config, foundConfigs.Values.Select(static c => c.Spec?.Annotations), violations);
     }
 
     private static Network? FindNetwork(IStoreReader state, NetworkAttachmentConfig attachment) =>
@@ -122,15 +122,20 @@ internal static class ServiceReferences
     private static NetworkAttachmentConfig WithId(IStoreReader state, NetworkAttachmentConfig attachment) =>
         FindNetwork(state, attachment) is { } network && network.Id != attachment.Target ? attachment.WithTarget(network.Id) : attachment;
 
-    private static Network GetUsable(IStoreReader state, NetworkAttachmentConfig attachment)
+    private static Network? FindUsable(IStoreReader state, NetworkAttachmentConfig attachment, SpecViolations violations)
     {
-        Network network = FindNetwork(state, attachment) ?? throw ControlRules.NetworkFound.Rejection(attachment.Target);
-        ControlRules.NetworkIngress.Require(!network.IsIngress(), network.Spec?.Annotations?.Name);
+        if (FindNetwork(state, attachment) is not { } network)
+        {
+            violations.Add(ControlRules.NetworkFound, attachment.Target);
+            return null;
+        }
+
+        violations.Require(ControlRules.NetworkIngress, !network.IsIngress(), network.Spec?.Annotations?.Name);
         return network;
     }
 
     // Otherwise a wrong name would have no effect, and the user would wait for updates.
-    private static void Versions(ServiceSpec service, ResourceType type, IEnumerable<Annotations?> used)
+    private static void CheckFollowed(ServiceSpec service, ResourceType type, IEnumerable<Annotations?> used, SpecViolations violations)
     {
         IReadOnlyList<string> followed = LatestVersions.Get(service.Annotations, type);
         if (followed.Count == 0)
@@ -139,16 +144,18 @@ internal static class ServiceReferences
         }
 
         HashSet<string> names = new(used.Select(static a => DataVersion.Of(a).Name), StringComparer.OrdinalIgnoreCase);
-        string? unused = followed.FirstOrDefault(name => !names.Contains(name));
-        ControlRules.FollowedVersion.Require(
-            unused is null,
-            type.ToString().ToLowerInvariant(),
-            unused,
-            LatestVersions.GetLabel(type, unused ?? "")
-        );
+        foreach (string unused in followed.Where(name => !names.Contains(name)))
+        {
+            violations.Add(ControlRules.FollowedVersion, type.ToString().ToLowerInvariant(), unused, LatestVersions.GetLabel(type, unused));
+        }
     }
 
-    private static Dictionary<string, T> Find<T>(IStoreReader state, IEnumerable<(string Id, string Name)> references, SpecRule found)
+    private static Dictionary<string, T> Find<T>(
+        IStoreReader state,
+        IEnumerable<(string Id, string Name)> references,
+        SpecRule found,
+        SpecViolations violations
+    )
         where T : class, IStoreObject
     {
         var objects = new Dictionary<string, T>(StringComparer.Ordinal);
@@ -165,7 +172,7 @@ internal static class ServiceReferences
             }
         }
 
-        found.Require(missing.Count == 0, string.Join(", ", missing));
+        violations.Require(found, missing.Count == 0, string.Join(", ", missing));
         return objects;
     }
 

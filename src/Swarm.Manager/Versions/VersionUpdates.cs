@@ -94,16 +94,20 @@ internal sealed class VersionUpdates(ServiceAdmission admission) : IController
 
         if (!admission.TryWrite(tx, new SpecRequest(SpecCause.NewVersion, service, spec), out string? reason))
         {
-            Pause(tx, service, $"update paused, because the service cannot use a new version: {reason}");
+            Pause(tx, service, reason);
         }
 
         return true;
     }
 
-    // An update in progress continues. Its end changes the service, which causes the next attempt.
-    private static void Pause(IStoreTransaction tx, Service service, string message)
+    // An update in progress continues. Its end changes the service, which causes the next attempt. An update or a rollback that has
+    // failed keeps its status, because that is the more urgent problem.
+    private static void Pause(IStoreTransaction tx, Service service, string reason)
     {
-        if (UpdateRules.IsActive(service) || service.UpdateStatus?.Message == message)
+        string message = $"update paused, because the service cannot use a new version: {reason}";
+        bool isPaused =
+            service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        if (isPaused || UpdateRules.IsActive(service))
         {
             return;
         }

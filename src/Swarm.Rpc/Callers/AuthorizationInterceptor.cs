@@ -10,9 +10,9 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <remarks>
 /// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
-/// the cluster, and its client must not be revoked. This is checked again for each message that a caller sends, and for
-/// each message that a client or a manager receives. A manager
-/// that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
+/// the cluster, and its client must not be revoked. Removal, demotion and revocation are checked again for each message that a caller
+/// sends, and for each message that a client or a manager receives. Only the certificate of a client can expire during a call.
+/// A manager that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
 /// Thread-safe.
 /// </remarks>
 internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor

@@ -13,7 +13,8 @@ namespace Swarm.Testing;
 /// <remarks>
 /// The rules: the state of a task never goes back. A task stays in its slot, and on its node after the assignment. A slot has at most one
 /// task that should run, or two if the service starts new tasks first or a task moves to another node. The tasks of a node never reserve
-/// more than the node has. Versions match the index of their entry. Responses match the committed objects.
+/// more than the node has. The secrets and configs of a service exist. Versions match the index of their entry. Responses match the
+/// committed objects.
 /// </remarks>
 public sealed class ClusterHistoryChecker : IDisposable
 {
@@ -110,6 +111,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         {
             case Service service:
                 StoreService(service);
+                CheckReferences(item, service.Id);
                 break;
             case ClusterTask task when change.Old is ClusterTask before:
                 CheckStep(item.Index, before, task);
@@ -144,6 +146,25 @@ public sealed class ClusterHistoryChecker : IDisposable
         if (_order.Count > MaxStoredServices)
         {
             _services.Remove(_order.Dequeue());
+        }
+    }
+
+    private static void CheckReferences(FeedItem item, string serviceId)
+    {
+        if (item.View.Get<Service>(serviceId)?.Spec?.Task is not { } task)
+        {
+            return;
+        }
+
+        IEnumerable<string> used = task
+            .ResourceReferences.Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
+            .Select(static r => r.ResourceId)
+            .Concat(task.Container?.Secrets.Select(static s => s.SecretId) ?? [])
+            .Concat(task.Container?.Configs.Select(static c => c.ConfigId) ?? []);
+        foreach (string id in used)
+        {
+            bool exists = item.View.Get<Secret>(id) is not null || item.View.Get<Config>(id) is not null;
+            Require(exists, $"index {item.Index}: service {serviceId} uses the secret or config {id}, which does not exist");
         }
     }
 

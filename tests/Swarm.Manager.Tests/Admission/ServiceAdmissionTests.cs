@@ -67,6 +67,25 @@ public sealed class ServiceAdmissionTests
         Assert.Equal(isAccepted, harness.State.Get<Service>("web")!.Spec.Replicated.Replicas == 7);
     }
 
+    [Theory]
+    [InlineData("removed secret", "removed config")]
+    [InlineData("removed network", "removed config")]
+    [InlineData("taken port", "removed config")]
+    public async Task AutomaticRollback_ServiceViolatesOneRuleAlready_IsRejectedByAnother(string old, string added)
+    {
+        using ControlHarness harness = await StartAsync();
+        ServiceSpec stored = UseEverything();
+        stored.Task.Container.Configs.Clear();
+        Service service = await harness.PutAsync(new Service { Id = "web", Spec = stored });
+        await harness.Writer.SubmitAsync("old", tx => Cause(old, tx));
+        await harness.Writer.SubmitAsync("added", tx => Cause(added, tx));
+
+        var change = new SpecRequest(SpecCause.AutomaticRollback, service, UseEverything());
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => WriteAsync(harness, change));
+
+        Assert.Equal(RuleOfConflict[added], error.Reason);
+    }
+
     private static async Task<ControlHarness> StartAsync()
     {
         ControlHarness harness = await ControlHarness.StartAsync();
@@ -119,13 +138,13 @@ public sealed class ServiceAdmissionTests
         {
             case "removed secret":
                 tx.Remove<Secret>("secret");
-                break;
+                return;
             case "removed config":
                 tx.Remove<Config>("config");
-                break;
+                return;
             case "removed network":
                 tx.Remove<Network>("network");
-                break;
+                return;
             case "taken port":
                 other.Spec.Endpoint = PublishPort();
                 other.Spec.Endpoint.Ports[0].PublishMode = PortConfig.Types.PublishMode.Ingress;

@@ -43,19 +43,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     {
         CreateSecret(_world, 1);
         string id = CreateService(_world, "web", follows: true);
-        var annotations = new Annotations();
-        new DataVersion("password", 2).ApplyTo(annotations);
-
-        _world.Do(tx =>
-            tx.Create(
-                new Secret
-                {
-                    Id = "key",
-                    Spec = new SecretSpec { Annotations = annotations },
-                    Internal = true,
-                }
-            )
-        );
+        CreateUnusableSecret(2);
         _world.Advance(60);
 
         Assert.Equal(State.Paused, _world.Service(id).UpdateStatus.State);
@@ -65,6 +53,25 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         CreateSecret(_world, 3);
         _world.Advance(60);
         Assert.Equal(["password-3", "password-3", "password-3"], _world.Running(id).Select(SecretOf));
+    }
+
+    [Theory]
+    [InlineData(TaskState.Starting, State.Updating)]
+    [InlineData(TaskState.Failed, State.Paused)]
+    public void NewVersion_IsRejectedDuringAnotherUpdate_ThatUpdateKeepsItsStatus(TaskState newTasks, State expected)
+    {
+        CreateSecret(_world, 1);
+        string id = CreateService(_world, "web", follows: true);
+        _world.OnRun = t => t.Spec.Container.Image == "web:2" ? newTasks : TaskState.Running;
+        Update(id, static s => s.WithImage("web:2"));
+        _world.Advance(10);
+        UpdateStatus before = _world.Service(id).UpdateStatus;
+
+        CreateUnusableSecret(2);
+        _world.Advance(10);
+
+        Assert.Equal(expected, before.State);
+        Assert.Equal(before, _world.Service(id).UpdateStatus);
     }
 
     [Fact]
@@ -244,6 +251,19 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         ServiceSpec changed = spec.Clone();
         changed.Annotations.Labels[LatestVersions.GetLabel(ResourceType.Secret, "password")] = LatestVersions.Value;
         return changed;
+    }
+
+    private void CreateUnusableSecret(int version)
+    {
+        var annotations = new Annotations();
+        new DataVersion("password", version).ApplyTo(annotations);
+        var secret = new Secret
+        {
+            Id = "key",
+            Spec = new SecretSpec { Annotations = annotations },
+            Internal = true,
+        };
+        _world.Do(tx => tx.Create(secret));
     }
 
     // Changes a service as the control API does.

@@ -207,6 +207,12 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         }
 
         _awaySince = awaySince;
+        // The wait before a removal must not include a time in which the older node was not READY.
+        if (_replacedId is not null && _candidates.FindReplacedWorker()?.Id != _replacedId)
+        {
+            _replacedId = null;
+        }
+
         if (CanChange() && Decide(_candidates, managers, now) is { } change)
         {
             _inFlight = change with { Managers = [.. managers.Select(static n => n.Id)] };

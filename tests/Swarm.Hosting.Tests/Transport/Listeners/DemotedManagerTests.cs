@@ -115,6 +115,41 @@ public sealed class DemotedManagerTests
     }
 
     [Fact]
+    public async Task Client_IsRevokedWhileItSends_ItsNextMessageIsRejected()
+    {
+        var cluster = new TestCluster();
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int count = 0;
+        Method<byte[], byte[]> method = TestCluster.MethodOf("/docker.swarmkit.v1.Control/CreateService");
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, async (IAsyncStreamReader<byte[]> requests, IServerStreamWriter<byte[]> _, ServerCallContext _) =>
+            {
+                while (await requests.MoveNext())
+                {
+                    count++;
+                    received.SetResult();
+                }
+            })
+            .Build();
+        await using RpcServer server = await cluster.ServeAsync(options =>
+        {
+            options.RemoteServices = [service];
+            options.IsBlacklisted = _ => received.Task.IsCompleted;
+        });
+        await using IRpcConnection connection = TestCluster.Connect(server, RpcTrust.Client(cluster.IssueClient("alice")));
+        using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(method, null, default);
+        await call.RequestStream.WriteAsync([1]);
+        await received.Task.WaitAsync(TestLimits.Hang);
+
+        await call.RequestStream.WriteAsync([2]);
+
+        RpcException error = await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext());
+        Assert.Equal(StatusCode.PermissionDenied, error.StatusCode);
+        Assert.Equal(1, count);
+    }
+
+    [Fact]
     public void CallForTheConsensus_ForwardedInTheNameOfAManager_IsRejected()
     {
         Metadata headers = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "leader", "cluster"), "192.0.2.1:1");

@@ -266,6 +266,27 @@ public sealed class ManagerKeeperCoreTests
         Assert.Null(world.Core.NextTimer);
     }
 
+    [Fact]
+    public void OlderNodeOfAMachine_IsOffDuringAPromotion_ItsWaitStartsAgain()
+    {
+        var world = KeeperWorld.Create(1, "a", "bx");
+        world.Run(10 * Minute);
+        world.Add("n", "host-b:4242", hostname: "b");
+        world.Run(10);
+        world.TurnOff("n");
+        world.Run(20);
+        world.CannotJoin.Add("x");
+        world.SetRole("x", NodeRole.Manager);
+        world.TurnOff("b");
+        world.Run(70);
+        world.TurnOn("b");
+        world.SetRole("x", NodeRole.Worker);
+
+        world.Run(30);
+
+        Assert.Empty(world.Changes);
+    }
+
     [Theory]
     [InlineData("host-b:4242", "host-b:4242", "other", 0)]
     [InlineData("host-b:4242", "host-b:4243", "b", 0)]

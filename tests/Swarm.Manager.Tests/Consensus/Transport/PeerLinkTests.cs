@@ -136,6 +136,36 @@ public sealed class PeerLinkTests
     }
 
     [Fact]
+    public void Snapshot_ItsSenderIsRemovedBeforeTheEnd_IsNotUsed()
+    {
+        var group = new WireGroup(8, 1);
+        WireGroup.Member receiver = group.Elect();
+        ulong term = receiver.Node.Term;
+        IRpcConnection sender = group.AddHost(9).Connect("host1:4242", "swarm-manager");
+        var message = new RaftMessage
+        {
+            Type = MessageType.MsgSnap,
+            From = 9,
+            To = 1,
+            Term = term + 5,
+            Snapshot = new SnapshotMetadata(99, term + 5, new ConfState([1, 9])),
+        };
+
+        RpcException error = group.Get(async () =>
+        {
+            using var call = sender.Invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, default);
+            await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(message, new byte[10])));
+            await Task.Delay(TimeSpan.FromSeconds(1), receiver.Host.Time);
+            group.Removed.Add(9);
+            await call.RequestStream.CompleteAsync();
+            return await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync);
+        });
+
+        Assert.Equal(StatusCode.NotFound, error.StatusCode);
+        Assert.Equal(term, receiver.Node.Term);
+    }
+
+    [Fact]
     public void VoteRequest_WhileTheConnectionIsGivenUp_IsNotTakenAndHarmsNobody()
     {
         var group = new WireGroup(5, 3);
