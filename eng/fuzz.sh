@@ -42,11 +42,11 @@ guided() {
   [ -z "$found" ] || { echo "Error: these inputs break a rule, or hang. Give one as FILE to see why:"; echo "$found"; exit 1; }
 }
 
-fuzz_gateway() { guided Yarp GatewayFuzzTests Swarm.Yarp "$@"; }
+fuzz_gateway() { guided Gateway GatewayFuzzTests Swarm.Gateway "$@"; }
 fuzz_joining() { guided Hosting JoinFuzzTests "Swarm.Rpc Swarm.Manager Swarm.Hosting" "$@"; }
 fuzz_certificates() { guided Rpc CertificateFuzzTests Swarm.Rpc "$@"; }
 fuzz_hpack() { guided Hosting HpackFuzzTests Swarm.Hosting "$@"; }
-fuzz_compose() { guided Client ComposeFuzzTests "Swarm.Client Swarm.Core" "$@"; }
+fuzz_compose() { guided Compose ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
 fuzz_dns() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*DnsFuzzTests'; }
 fuzz_netlink() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*NetlinkFuzzTests'; }
 

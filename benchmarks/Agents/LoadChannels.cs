@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using Grpc.Net.Client;
-using Swarm.Rpc.Tls;
+using Swarm.Rpc.Internal;
 
 namespace Agents;
 

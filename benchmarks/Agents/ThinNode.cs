@@ -10,6 +10,7 @@ using Grpc.Net.Client;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Agents;
 

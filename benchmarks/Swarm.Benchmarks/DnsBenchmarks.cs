@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using BenchmarkDotNet.Attributes;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Benchmarks;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Security;
 
 namespace Swarm.Samples.RaftTool;
 
@@ -58,7 +57,7 @@ internal sealed class StateDirectoryOptions
             string key = result.GetValue(UnlockKey)!;
             using var manager = StoppedManager.Open(
                 result.GetValue(StateDirectory)!,
-                key.Length > 0 ? Security.UnlockKey.Parse(key) : null
+                key.Length > 0 ? Swarm.Rpc.UnlockKey.Parse(key) : null
             );
             return run(manager, result);
         });

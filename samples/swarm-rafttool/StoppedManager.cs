@@ -3,7 +3,7 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Samples.RaftTool;

@@ -3,7 +3,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -4,7 +4,6 @@ using System.Runtime.ExceptionServices;
 using Google.Protobuf;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
 

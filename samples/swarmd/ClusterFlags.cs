@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
-using Swarm.Specs;
 using Swarmd.DockerApi;
 
 namespace Swarmd;

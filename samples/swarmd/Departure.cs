@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Core;
 using Swarm.Hosting;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarmd;
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
-using Swarm.Specs;
-using Swarm.Yarp;
+using Swarm.Gateway;
 
 namespace Swarmd;
 

@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
-namespace Swarm.Agent;
+namespace Swarm.Agent.Internal;
 
 /// <summary>The delay before a node opens a stream to the leader again, while its session continues. Not thread-safe.</summary>
 /// <param name="time">Measures the duration of the attempts.</param>
 /// <param name="first">The delay after the first failure. It doubles up to 16 times this value.</param>
-internal sealed class StreamRetry(TimeProvider time, TimeSpan first)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class StreamRetry(TimeProvider time, TimeSpan first)
 {
     private readonly GrowingDelay _afterFailure = new(time, first, 16 * first);
 

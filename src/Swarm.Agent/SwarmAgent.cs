@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -15,6 +16,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent;
 
@@ -197,7 +199,9 @@ public sealed class SwarmAgent : IAsyncDisposable
     public Task StopAsync(bool drain) => _mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(drain));
 
     /// <summary>Connects again and keeps the same session. Call this method after the node's certificate was renewed.</summary>
-    internal void ReopenSession() =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void ReopenSession() =>
         _mailbox.Post(() =>
         {
             if (_started is { IsCompletedSuccessfully: true } && _stopped is null)
@@ -211,7 +215,9 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// session connects immediately.
     /// </summary>
     /// <param name="addresses">The addresses in the form host:port.</param>
-    internal void AddManagers(IReadOnlyList<string> addresses)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void AddManagers(IReadOnlyList<string> addresses)
     {
         ArgumentNullException.ThrowIfNull(addresses);
         _mailbox.Post(() =>
@@ -227,7 +233,9 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     /// <summary>Gets the number of tasks on the node by state. The states are those that the agent has written to its store.</summary>
     /// <value>A new copy for each call, without states that have no tasks.</value>
-    internal IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
 
     /// <summary>Gets the reason why the node cannot run new tasks, for example because its disk is full.</summary>
     /// <value>One line, without the problems of executors. Empty if there is no problem.</value>

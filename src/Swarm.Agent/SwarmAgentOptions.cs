@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Rpc;
 
@@ -30,21 +32,31 @@ public sealed class SwarmAgentOptions
     /// describes the node. The manager uses the result to follow a rotation of the root certificate.
     /// </summary>
     /// <value>Default: null. The description then contains no TLS information.</value>
-    internal Func<NodeTLSInfo?>? TlsInfo { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<NodeTLSInfo?>? TlsInfo { get; set; }
 
     /// <summary>Connects tasks to the networks of the cluster. The caller owns it, and disposes it after the agent.</summary>
     /// <value>Default: null. Then the node rejects tasks that need networks of the cluster.</value>
-    internal INodeNetworks? Networks { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public INodeNetworks? Networks { get; set; }
 
     /// <summary>Gets the parts of the host program that send clients to tasks, such as a gateway. Called once, when the first service scales.</summary>
-    internal Func<IEnumerable<Core.ITrafficSource>> TrafficSources { get; set; } = static () => [];
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<IEnumerable<Swarm.Core.Internal.ITrafficSource>> TrafficSources { get; set; } = static () => [];
 
     /// <summary>The metrics of the host program on which services can scale. Their names must differ.</summary>
-    internal IReadOnlyList<Requests.ProgramMetric> Metrics { get; set; } = [];
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<Swarm.Agent.Internal.ProgramMetric> Metrics { get; set; } = [];
 
     /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
     /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>
-    internal IVolumePlugins? VolumePlugins { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IVolumePlugins? VolumePlugins { get; set; }
 
     /// <summary>
     /// The directory in which cluster volumes become available. The users of all tasks must be able to enter it. Two nodes on one machine

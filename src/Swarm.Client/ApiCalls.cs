@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 
-namespace Swarm.Client;
+namespace Swarm.Client.Internal;
 
 /// <summary>
 /// Common functions of all operations: the gRPC clients, conversion of errors into <see cref="SwarmException"/>, large lists, and the
@@ -14,36 +14,37 @@ namespace Swarm.Client;
 /// </summary>
 /// <param name="invoker">Sends the calls.</param>
 /// <param name="time">The clock for delays. Default: the system clock.</param>
-internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 {
     // Each try reads the object again after a conflict. If this many tries fail, another client writes the object continuously.
     private const int MaxUpdateTries = 20;
 
-    public Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public Logs.LogsClient Logs { get; } = new(invoker);
+    internal Logs.LogsClient Logs { get; } = new(invoker);
 
-    public CA.CAClient Ca { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal CA.CAClient Ca { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public Watch.WatchClient Watches { get; } = new(invoker);
+    internal Watch.WatchClient Watches { get; } = new(invoker);
 
-    public Api.Ext.Backup.BackupClient Backups { get; } = new(invoker);
+    internal Api.Ext.Backup.BackupClient Backups { get; } = new(invoker);
 
-    public Api.Ext.Clients.ClientsClient Clients { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Clients.ClientsClient Clients { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public Api.Ext.Revisions.RevisionsClient Revisions { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Revisions.RevisionsClient Revisions { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public Api.Ext.Exec.ExecClient Exec { get; } = new(invoker);
+    internal Api.Ext.Exec.ExecClient Exec { get; } = new(invoker);
 
-    public Api.Ext.Images.ImagesClient Images { get; } = new(invoker);
+    internal Api.Ext.Images.ImagesClient Images { get; } = new(invoker);
 
-    public Api.Ext.Usage.UsageClient Usage { get; } = new(invoker);
+    internal Api.Ext.Usage.UsageClient Usage { get; } = new(invoker);
 
-    public Api.Ext.Rebalancing.RebalancingClient Rebalancing { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Rebalancing.RebalancingClient Rebalancing { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public Api.Ext.Jobs.JobsClient Jobs { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+    internal Api.Ext.Jobs.JobsClient Jobs { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
-    public TimeProvider Time { get; } = time ?? TimeProvider.System;
+    internal TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <summary>Waits for the response to a call.</summary>
     /// <exception cref="SwarmException">The server rejected the call or was unreachable.</exception>
@@ -66,7 +67,7 @@ internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     /// <summary>Waits for the next message of a stream.</summary>
     /// <exception cref="SwarmException">The server rejected the call, or the connection was lost.</exception>
     /// <exception cref="OperationCanceledException">The caller cancelled the call.</exception>
-    public static async Task<bool> MoveNextAsync<T>(
+    internal static async Task<bool> MoveNextAsync<T>(
         IAsyncStreamReader<T> stream,
         CancellationToken cancellationToken,
         string? unimplemented = null
@@ -84,7 +85,7 @@ internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     }
 
     /// <summary>Reads, changes and writes an object. Retries if another client changed the object at the same time.</summary>
-    public static async Task<T> ReadModifyWriteAsync<T>(Func<Task<T>> attempt)
+    internal static async Task<T> ReadModifyWriteAsync<T>(Func<Task<T>> attempt)
     {
         for (int i = 1; ; i++)
         {

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Client;

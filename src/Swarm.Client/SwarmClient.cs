@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Swarm.Client.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Client;
@@ -15,7 +17,9 @@ namespace Swarm.Client;
 public sealed partial class SwarmClient : IAsyncDisposable
 {
     /// <summary>The default time limit for one response of a manager: 1 minute.</summary>
-    internal static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly IRpcConnection? _connection;
     private readonly TimeProvider? _time;

@@ -1,19 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Decides which nodes and tasks keep the addresses of the clients of published ports. A task can see such an address only if its replies
 /// return to the node that the client called. Otherwise that node translates the address. Pure functions.
 /// </summary>
-internal static class ClientAddresses
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ClientAddresses
 {
     /// <summary>The engine label of a node with networks. Its value is <see cref="Kept"/>, or the reason why the node translates.</summary>
     public const string Label = "swarm.ext.v1.client-addresses";
 
+    /// <summary>The value that says that tasks see the addresses of their clients.</summary>
     public const string Kept = "kept";
 
     /// <summary>Gets why addresses are translated for connections to the ports of a node, and to its tasks. Empty if they are kept.</summary>

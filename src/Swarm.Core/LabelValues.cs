@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Specs;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads and writes the values of labels that contain settings.</summary>
-internal static class LabelValues
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class LabelValues
 {
     /// <summary>Gets the value of a label. Null if there is no such label.</summary>
     public static string? Find(Annotations? annotations, string label) =>
         annotations is not null && annotations.Labels.TryGetValue(label, out string? value) ? value : null;
 
     /// <summary>Formats a duration as a number of seconds.</summary>
-    public static string FormatSeconds(TimeSpan time) => time.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
+    internal static string FormatSeconds(TimeSpan time) => time.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
 
     /// <summary>Parses a number of seconds. Null if the text is not a number in the range.</summary>
-    public static TimeSpan? ParseSeconds(string text, TimeSpan min, TimeSpan max) =>
+    internal static TimeSpan? ParseSeconds(string text, TimeSpan min, TimeSpan max) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
         && seconds >= min.TotalSeconds
         && seconds <= max.TotalSeconds
@@ -25,7 +26,7 @@ internal static class LabelValues
             : null;
 
     /// <summary>Parses a whole number that is not negative. Null if the text is not a number up to the maximum.</summary>
-    public static int? ParseNumber(string text, int max) =>
+    internal static int? ParseNumber(string text, int max) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max ? number : null;
 
     /// <summary>Throws an error if a condition is false.</summary>
@@ -38,10 +39,10 @@ internal static class LabelValues
     }
 
     /// <summary>Parses a time with a unit, such as <c>90s</c>. Null if the text is null or not valid.</summary>
-    public static TimeSpan? ParseDuration(string? text) => text is not null && GoDuration.TryParse(text, out TimeSpan time) ? time : null;
+    internal static TimeSpan? ParseDuration(string? text) => text is not null && GoDuration.TryParse(text, out TimeSpan time) ? time : null;
 
     /// <summary>Parses a size above 0, such as <c>10MiB</c>, into bytes. Null if the text is null or not valid.</summary>
-    public static long? ParseSize(string? text)
+    internal static long? ParseSize(string? text)
     {
         try
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -8,7 +9,9 @@ namespace Swarm.Core;
 public static class ObjectNaming
 {
     /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
-    internal const string StackLabel = "com.docker.stack.namespace";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>Gets the name of an object.</summary>
     /// <param name="o">The object.</param>

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The rule for each address that one machine reports and another machine calls. Without it, a hostile worker could make a gateway or a
 /// manager call itself, or the service of its cloud that has the credentials of the machine. Thread-safe.
 /// </summary>
-internal static class ReportedAddress
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ReportedAddress
 {
     private static readonly IPNetwork[] Forbidden =
     [
@@ -40,7 +42,7 @@ internal static class ReportedAddress
     }
 
     /// <summary>Gets whether an address leads to the machine of the caller. Linux treats 0.0.0.0 and :: in this way, too.</summary>
-    public static bool IsOfCaller(IPAddress address)
+    internal static bool IsOfCaller(IPAddress address)
     {
         IPAddress plain = Unwrap(address);
         return IPAddress.IsLoopback(plain) || ThisNetwork.Contains(plain) || plain.Equals(IPAddress.IPv6Any);
@@ -48,7 +50,7 @@ internal static class ReportedAddress
 
     /// <summary>Gets the address in an engine label of a node. If others must not call it, gets the source address of its session.</summary>
     /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
-    public static string Select(Node node, string label)
+    internal static string Select(Node node, string label)
     {
         string source = node.Status?.Addr ?? "";
         if (!IPAddress.TryParse(node.Description?.Engine?.Labels.GetValueOrDefault(label), out IPAddress? address) || IsForbidden(address))

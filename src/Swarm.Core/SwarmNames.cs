@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>The rules for the names of objects.</summary>
-internal static class SwarmNames
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class SwarmNames
 {
     /// <summary>The maximum length of a service or network name, in characters.</summary>
-    public const int MaxServiceName = 63;
+    internal const int MaxServiceName = 63;
 
     /// <summary>The maximum length of a secret or config name, in characters.</summary>
     public const int MaxSecretName = 64;

@@ -7,6 +7,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
@@ -15,7 +16,7 @@ using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Login;
 using Swarm.Dashboard.Logs;
 using Swarm.Dashboard.Shell;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard;
 

@@ -9,8 +9,7 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Hosting;
 using Swarm.Manager;
-using Swarm.Rpc;
-using Swarm.Rpc.InMemory;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.EngineApi;

@@ -9,6 +9,7 @@ using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Nodes;
 using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Internal;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Microsoft.Extensions.DependencyInjection;

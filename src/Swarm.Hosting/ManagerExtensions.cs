@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Core;
 using Swarm.Hosting.Secrets;
 using Swarm.Manager;
-using Swarm.Orchestration;
 using Swarm.Scheduler;
 using Swarm.Store;
 
@@ -50,10 +49,7 @@ internal static class ManagerExtensions
     /// <exception cref="InvalidOperationException">A dependency of a controller is not registered.</exception>
     public static void CheckControllers(IServiceProvider services)
     {
-        HashSet<string> names = new(
-            SwarmManager.GetControllers(new SwarmManagerOptions()).Select(static create => create().Name),
-            StringComparer.Ordinal
-        );
+        HashSet<string> names = new(SwarmManager.GetControllerNames([]), StringComparer.Ordinal);
         foreach (ControllerRegistration registration in services.GetServices<ControllerRegistration>())
         {
             string name = registration.Create(services).Name;
@@ -73,7 +69,7 @@ internal static class ManagerExtensions
         IPlacementPlugin[] plugins = [.. services.GetServices<PlacementPluginRegistration>().Select(r => r.Create(services))];
         try
         {
-            _ = OrchestrationControllers.Default(plugins);
+            _ = SwarmManager.GetControllerNames(plugins);
             return plugins;
         }
         catch (ArgumentException e)

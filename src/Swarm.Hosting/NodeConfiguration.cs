@@ -3,7 +3,6 @@ using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Hosting;
 

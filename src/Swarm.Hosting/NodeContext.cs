@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
-using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Manager.Internal;
 using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;

@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Hosting;
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Swarm.Hosting;
@@ -47,7 +48,9 @@ public sealed class SwarmNodeDependencies
     /// Gets a function that creates the log of a manager without <see cref="ManagerState"/>. It receives a mailbox for the log. Default: a
     /// log in memory.
     /// </summary>
-    internal Func<Mailbox, IProposer>? Proposer { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<Mailbox, IProposer>? Proposer { get; init; }
 
     /// <summary>
     /// Gets the directory in which a manager stores the cluster state. Default: null. Then this node is the only manager of its cluster,

@@ -3,8 +3,8 @@ using System.Net;
 using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
 
@@ -344,7 +344,7 @@ public sealed class SwarmNodeOptions
                 "there is a join token, but no address of a manager to join. "
                     + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.JoinAddress)."
             );
-            _ = Security.JoinToken.Parse(JoinToken);
+            _ = Swarm.Rpc.JoinToken.Parse(JoinToken);
         }
 
         RequireAddress(Listen, nameof(Listen), "--listen-remote-api");
@@ -360,7 +360,7 @@ public sealed class SwarmNodeOptions
 
         if (UnlockKey.Length > 0)
         {
-            _ = Security.UnlockKey.Parse(UnlockKey);
+            _ = Swarm.Rpc.UnlockKey.Parse(UnlockKey);
         }
 
         Require(

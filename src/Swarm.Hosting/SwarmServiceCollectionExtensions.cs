@@ -8,12 +8,13 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.Agent;
+using Swarm.Agent.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -138,7 +139,7 @@ public static class SwarmServiceCollectionExtensions
             {
                 Networks = services.GetService<INodeNetworks>(),
                 TrafficSources = services.GetServices<ITrafficSource>,
-                Metrics = [.. services.GetServices<Swarm.Agent.Requests.ProgramMetric>()],
+                Metrics = [.. services.GetServices<Swarm.Agent.Internal.ProgramMetric>()],
                 VolumePlugins = volumePlugins,
 
                 // Storage plugins have another working directory.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -67,7 +68,9 @@ public sealed class ClusterBootstrap
     public NodeCredentials Node { get; }
 
     /// <summary>Creates the default spec of a new cluster. A host program can change the result before the manager starts.</summary>
-    internal static ClusterSpec DefaultSpec =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static ClusterSpec DefaultSpec =>
         new()
         {
             Annotations = new Annotations { Name = SwarmDefaults.ClusterName },

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Rpc;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Finds the route to the current leader, for calls that this manager makes itself. Thread-safe.</summary>
 internal interface ILeaderRoutes
@@ -20,39 +21,40 @@ internal interface ILeaderRoutes
 /// <summary>
 /// The route of calls during one leadership term: to this manager, or to another manager over a separate connection. Thread-safe.
 /// </summary>
-internal sealed class LeaderRoute : IAsyncDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LeaderRoute : IAsyncDisposable
 {
     private readonly CancellationTokenSource _streams = new();
     private readonly CancellationTokenSource _calls = new();
     private readonly IRpcConnection? _connection;
 
-    public LeaderRoute(LeaderState state, IRpcConnection? connection)
+    internal LeaderRoute(LeaderState state, IRpcConnection? connection)
     {
         (State, _connection) = (state, connection);
         (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
     }
 
-    public LeaderState State { get; }
+    internal LeaderState State { get; }
 
-    public bool IsLocal => _connection is null;
+    internal bool IsLocal => _connection is null;
 
     /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
-    public bool ServesAllNodes
+    internal bool ServesAllNodes
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
 
-    public CallInvoker Invoker => _connection!.Invoker;
+    internal CallInvoker Invoker => _connection!.Invoker;
 
     /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
-    public CancellationToken StreamsEnd { get; }
+    internal CancellationToken StreamsEnd { get; }
 
     /// <summary>Cancelled when calls must no longer wait for responses of this former leader.</summary>
-    public CancellationToken CallsEnd { get; }
+    internal CancellationToken CallsEnd { get; }
 
     /// <summary>Ends all streams, because there is a new leader.</summary>
-    public void End() => _streams.Cancel();
+    internal void End() => _streams.Cancel();
 
     /// <summary>Ends all calls in progress and closes the connection.</summary>
     public async ValueTask DisposeAsync()

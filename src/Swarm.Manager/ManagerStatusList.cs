@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -11,7 +12,9 @@ namespace Swarm.Manager;
 public sealed class ManagerStatusList
 {
     /// <summary>The weight of a manager that is not reachable, or cannot vote yet. Agents of SwarmKit then prefer other managers.</summary>
-    internal const int MissingWeight = 1;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MissingWeight = 1;
 
     private volatile IReadOnlyList<ManagerMember> _members = [];
 
@@ -36,7 +39,9 @@ public sealed class ManagerStatusList
     /// <summary>Adds the manager status to a node, for responses of the API.</summary>
     /// <param name="node">The stored node.</param>
     /// <returns>A copy of the node with the status. If the node is not a manager, the node itself.</returns>
-    internal Node WithManagerStatus(Node node)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Node WithManagerStatus(Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
         ManagerMember? member = _members.FirstOrDefault(member => member.NodeId == node.Id);

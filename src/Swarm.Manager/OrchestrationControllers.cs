@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Orchestration.Rebalancing;
-using Swarm.Orchestration.Versions;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Creates the controllers of a manager.</summary>
 internal static class OrchestrationControllers

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Manager;
 using Swarm.Scheduler;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Timeouts and defaults of the controllers.</summary>
 internal sealed class OrchestrationOptions

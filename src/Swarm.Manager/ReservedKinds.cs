@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration;
-using Swarm.Orchestration.Jobs;
 
 namespace Swarm.Manager;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Reflection;
 using Google.Protobuf;
 using Grpc.Core;
@@ -7,9 +8,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
+using Swarm.Scheduler;
 using Swarm.Store;
 using Ext = Swarm.Api.Ext;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
@@ -73,7 +76,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _issuer = issuer;
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
-        Func<IController>[] controllers = GetControllers(options, admission);
+        Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger storeLogger = loggers.CreateLogger<StoreWriter>();
         Writer = new StoreWriter(options.Store, log.Writes, controllers, mailboxes.Create("store"), random.NextUInt64(), storeLogger);
         SecondCluster = new SecondClusterGuard(Writer, _mailbox.Time, loggers.CreateLogger<SwarmManager>());
@@ -132,7 +135,9 @@ public sealed class SwarmManager : IAsyncDisposable
     public StoreWriter Writer { get; }
 
     /// <summary>Adds and removes managers while this manager is the leader.</summary>
-    internal IManagerMembership Membership => _group.Membership;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IManagerMembership Membership => _group.Membership;
 
     /// <summary>The managers of the cluster and their status. With a log in memory, the list contains only this manager.</summary>
     public ManagerStatusList ManagerStatuses { get; } = new();
@@ -144,13 +149,19 @@ public sealed class SwarmManager : IAsyncDisposable
     public DateTimeOffset? NoLeaderSince => _group.NoLeaderSince;
 
     /// <summary>Knows whether this new cluster has taken the place of a member of another cluster.</summary>
-    internal SecondClusterGuard SecondCluster { get; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public SecondClusterGuard SecondCluster { get; }
 
     /// <summary>Numbers about the nodes that this manager serves.</summary>
-    internal DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
 
     /// <summary>Numbers about the streams on which nodes receive the content of their networks.</summary>
-    internal NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
 
     /// <summary>The gRPC services for other nodes. Each method checks the role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; }
@@ -276,16 +287,28 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
-    internal bool HasNewerCertificate(PeerIdentity peer) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HasNewerCertificate(PeerIdentity peer) =>
         !Writer.IsLeading
         && KnownCertificates.IsNewer(_issuer, Writer.Committed.Get<Node>(peer.Subject?.CommonName ?? ""), peer, _mailbox.Time.GetUtcNow());
 
-    /// <summary>Gets a factory for each controller of a manager, in the order in which the writer runs them.</summary>
+    /// <summary>Gets the names of the built-in controllers, and checks the placement plugins.</summary>
     /// <exception cref="ArgumentException">A placement plugin has an invalid name or weight.</exception>
-    internal static Func<IController>[] GetControllers(SwarmManagerOptions options, ServiceAdmission? admission = null)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IEnumerable<string> GetControllerNames(IReadOnlyList<IPlacementPlugin> plugins)
     {
-        var orchestration = new OrchestrationOptions();
-        orchestration.Admission = admission ?? orchestration.Admission;
+        Func<IController>[] controllers = GetControllers(
+            new SwarmManagerOptions { PlacementPlugins = [.. plugins] },
+            new OrchestrationOptions()
+        );
+        return controllers.Select(static create => create().Name);
+    }
+
+    // Gets a factory for each controller, in the order in which the writer runs them.
+    private static Func<IController>[] GetControllers(SwarmManagerOptions options, OrchestrationOptions orchestration)
+    {
         return
         [
             .. OrchestrationControllers.Default(options.PlacementPlugins, orchestration),

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Scheduler;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -24,7 +25,9 @@ public sealed class SwarmManagerOptions
     internal NetworkStreamOptions NetworkStreams { get; set; } = new();
 
     /// <summary>The number of managers that this manager keeps while it is the leader. It is odd. Default: null, so no role changes.</summary>
-    internal int? Managers { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int? Managers { get; set; }
 
     /// <summary>Options for the certificate service.</summary>
     internal CaOptions Ca { get; set; } = new();
@@ -33,7 +36,9 @@ public sealed class SwarmManagerOptions
     /// Connects to external certificate authorities, if the settings of the cluster name any. Default: null. A <c>SwarmNode</c> then uses
     /// the protocol of CFSSL.
     /// </summary>
-    internal IExternalAuthority? ExternalAuthority { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IExternalAuthority? ExternalAuthority { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
@@ -45,7 +50,9 @@ public sealed class SwarmManagerOptions
     /// The storage plugins of this machine, for cluster volumes. All managers need the same plugins, because each of them can become the
     /// leader. The caller disposes them after the manager. Default: null, which means none.
     /// </summary>
-    internal IVolumePlugins? VolumePlugins { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IVolumePlugins? VolumePlugins { get; set; }
 
     /// <summary>The timeout for a call to a storage plugin. The leader repeats the call. More than zero. Default: 1 min.</summary>
     public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);

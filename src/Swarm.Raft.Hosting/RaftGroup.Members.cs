@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Internal;
+
 namespace Swarm.Raft.Hosting;
 
 /// <summary>Adds and removes members at run time.</summary>

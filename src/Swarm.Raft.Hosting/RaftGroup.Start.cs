@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Security.Cryptography;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Hosting;

@@ -18,5 +18,5 @@ public sealed class GrpcTransport(RpcClientOptions? options = null) : IRpcTransp
     /// <returns>The connection.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the path is empty or too long.</exception>
     public IRpcConnection ConnectUnix(string path) =>
-        CreateConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(path), Security.SwarmRoleNames.Manager);
+        CreateConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(path), Swarm.Rpc.SwarmRoleNames.Manager);
 }

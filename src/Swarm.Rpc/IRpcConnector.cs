@@ -11,7 +11,7 @@ public interface IRpcConnector
     /// fails permanently. Each new call uses the newest certificate of this node. For streams, see <see cref="IRpcConnection.Generation"/>.
     /// </summary>
     /// <param name="address">HOST:PORT or unix:///PATH.</param>
-    /// <param name="serverName">The name that the server's certificate must have. See <see cref="Security.SwarmRoleNames"/>.</param>
+    /// <param name="serverName">The name that the server's certificate must have. See <see cref="Swarm.Rpc.SwarmRoleNames"/>.</param>
     /// <returns>The connection. Dispose it when you no longer need it.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address has neither of these forms.</exception>
     IRpcConnection Connect(string address, string serverName);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Rpc.Internal;
+
 namespace Swarm.Rpc;
 
 /// <summary>Creates connectors: over TLS (<see cref="GrpcTransport"/>) or in memory (<see cref="InMemoryHost"/>). Thread-safe.</summary>

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc.InMemory;
-using Swarm.Security;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>One host on an <see cref="InMemoryNetwork"/>. Thread-safe.</summary>
-internal sealed class InMemoryHost : IRpcTransport
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class InMemoryHost : IRpcTransport
 {
     private readonly InMemoryNetwork _network;
     private readonly Mailbox _mailbox;
@@ -22,8 +23,9 @@ internal sealed class InMemoryHost : IRpcTransport
     }
 
     /// <summary>Gets the name of the host. The <see cref="ILinkPolicy"/> receives the same name.</summary>
-    public string Name { get; }
+    internal string Name { get; }
 
+    /// <summary>Creates a connector for calls from this host.</summary>
     public IRpcConnector CreateConnector(RpcTrust trust) => new InMemoryConnector(_network, new LinkEnd(Name, _mailbox), trust);
 
     /// <summary>Starts to serve services at an address.</summary>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -11,14 +12,18 @@ namespace Swarm.Rpc;
 public static class RpcAddress
 {
     /// <summary>The maximum length of a unix socket path in bytes. This limit comes from the kernel.</summary>
-    internal const int MaxSocketPath = 107;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MaxSocketPath = 107;
 
     private const string UnixPrefix = "unix://";
 
     /// <summary>Gets the address of a unix socket.</summary>
     /// <param name="path">The path of the socket.</param>
     /// <returns>unix:// and the absolute path.</returns>
-    internal static string FromSocketPath(string path) => UnixPrefix + Path.GetFullPath(path);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string FromSocketPath(string path) => UnixPrefix + Path.GetFullPath(path);
 
     /// <summary>Parses the address of a server.</summary>
     /// <param name="address">HOST:PORT, [IPv6]:PORT or unix:///PATH.</param>
@@ -53,7 +58,9 @@ public static class RpcAddress
     /// <param name="address">IP:PORT or :PORT. Port 0 selects any free port.</param>
     /// <returns>The end point.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address is not valid.</exception>
-    internal static IPEndPoint ParseListen(string address)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IPEndPoint ParseListen(string address)
     {
         string full = address.StartsWith(':') ? "0.0.0.0" + address : address;
         full = full.StartsWith("localhost:", StringComparison.Ordinal) ? "127.0.0.1" + full["localhost".Length..] : full;

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Rpc;
 
 /// <summary>Options for client connections. Do not change them after a connector is created.</summary>
 public sealed class RpcClientOptions
 {
     // The first message of assignments, and messages of SwarmKit's managers in a session, can be larger than 4 MiB.
-    internal const int MaxReceiveSize = 256 * 1024 * 1024;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MaxReceiveSize = 256 * 1024 * 1024;
 
     /// <summary>Gets or sets the time limit for connecting, including the TLS handshake. Default: 10 s.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);

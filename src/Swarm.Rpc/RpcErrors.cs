@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Grpc.Core;
 using Swarm.Core;
@@ -11,7 +12,9 @@ public static class RpcErrors
     /// <summary>
     /// The name of the trailer that contains the exact <see cref="SwarmErrorCode"/>. SwarmKit's nodes ignore this trailer.
     /// </summary>
-    internal const string CodeTrailer = "swarm-error-code";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string CodeTrailer = "swarm-error-code";
 
     /// <summary>
     /// The name of the trailer that contains <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/>: URL-encoded
@@ -30,7 +33,9 @@ public static class RpcErrors
     /// <summary>Gets the gRPC status code of an error code.</summary>
     /// <param name="code">The error code.</param>
     /// <returns>The gRPC status code.</returns>
-    internal static StatusCode ToStatusCode(SwarmErrorCode code) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static StatusCode ToStatusCode(SwarmErrorCode code) =>
         code switch
         {
             SwarmErrorCode.InvalidArgument => StatusCode.InvalidArgument,
@@ -50,7 +55,9 @@ public static class RpcErrors
     /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
     /// <returns>The error code.</returns>
-    internal static SwarmErrorCode ToErrorCode(StatusCode status) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static SwarmErrorCode ToErrorCode(StatusCode status) =>
         status switch
         {
             StatusCode.InvalidArgument or StatusCode.OutOfRange => SwarmErrorCode.InvalidArgument,
@@ -158,7 +165,9 @@ public static class RpcErrors
     /// <param name="text">The error message.</param>
     /// <param name="nodeId">The node that the message must name. Needed if another manager can have forwarded the call.</param>
     /// <returns>True if the node was removed.</returns>
-    internal static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
     {
         ArgumentNullException.ThrowIfNull(text);
         return code == SwarmErrorCode.PermissionDenied

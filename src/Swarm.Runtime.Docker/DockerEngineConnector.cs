@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 
-namespace Swarm.Runtime.Docker;
+namespace Swarm.Runtime.Docker.Internal;
 
 /// <summary>
 /// Opens connections to a Docker Engine, for programs that use its API directly. The address and the certificates have the same meaning as
 /// for <see cref="DockerExecutor"/>. Thread-safe.
 /// </summary>
-internal sealed class DockerEngineConnector
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class DockerEngineConnector
 {
     private readonly EngineAddress _address;
 

@@ -4,7 +4,6 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Swarm.Runtime;
+using Swarm.Runtime.Docker;
 
-namespace Swarm.Runtime.Docker;
+namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Adds the Docker executor to a node.</summary>
 public static class SwarmBuilderDockerExtensions

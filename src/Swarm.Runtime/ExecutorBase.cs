@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -66,7 +67,9 @@ public abstract class ExecutorBase : IExecutor
     protected abstract ITaskController NewController(ClusterTask task, ITaskDependencies dependencies);
 
     /// <summary>Checks that the id of a task can be a part of the name of a directory or container.</summary>
-    private protected static void CheckId(ClusterTask task)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    protected static void CheckId(ClusterTask task)
     {
         if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
         {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 

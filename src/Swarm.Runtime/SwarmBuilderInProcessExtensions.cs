@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime;
+namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Adds executors to a node.</summary>
 public static class SwarmBuilderInProcessExtensions

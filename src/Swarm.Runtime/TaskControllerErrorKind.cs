@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Runtime.Internal;
+
 namespace Swarm.Runtime;
 
 /// <summary>The kinds of errors of a task's controller.</summary>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Runtime;
 
 /// <summary>The error of a call to a task's controller. <see cref="Kind"/> defines how the caller must react.</summary>
@@ -29,6 +31,8 @@ public sealed class TaskControllerException : Exception
     /// <summary>The kind of error.</summary>
     public TaskControllerErrorKind Kind { get; }
 
-    internal static TaskControllerException Closed(string taskId) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static TaskControllerException Closed(string taskId) =>
         new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");
 }

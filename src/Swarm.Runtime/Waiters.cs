@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime;
+using System.ComponentModel;
+
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// Wakes and cancels callers that wait for a change. Each caller has its own signal, because <c>Task.WaitAsync</c> on a shared signal would
 /// continue on another thread, also in a simulation.
 /// </summary>
-internal static class Waiters
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class Waiters
 {
     /// <summary>Wakes all waiters and removes them. Call it outside of the lock that protects the list.</summary>
     public static void WakeAll(this List<TaskCompletionSource> waiters, Lock gate)

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Scheduler;
 
 /// <summary>Options for placement. The defaults are the same as in SwarmKit.</summary>
@@ -43,7 +45,9 @@ public sealed class PlacementOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range, or a plugin has an invalid name or weight.</exception>
-    internal void Validate()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
     {
         Require(FailureThreshold >= 1, "FailureThreshold must be at least 1");
         Require(FailureWindow > TimeSpan.Zero, "FailureWindow must be more than zero");

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Runtime.ExceptionServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -53,7 +54,9 @@ public sealed class PlacementQueue
     }
 
     /// <summary>Gets the time from which <see cref="Run"/> updates the old explanations. Null if no update is delayed.</summary>
-    internal DateTimeOffset? NextRefresh { get; private set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public DateTimeOffset? NextRefresh { get; private set; }
 
     private bool DelaysRefresh => Nodes.Count > MaxNodesWithoutDelay;
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.ServiceDiscovery;
 
 /// <summary>Selects a service and one of its ports. Immutable.</summary>
@@ -16,5 +18,7 @@ public sealed record EndpointQuery(string Service, string? Port = null)
     public IReadOnlyList<string> Schemes { get; init; } = [];
 
     /// <summary>Gets whether a port on the node of a task has priority over the routing mesh, because the caller must select the task.</summary>
-    internal bool PrefersTasks { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool PrefersTasks { get; init; }
 }

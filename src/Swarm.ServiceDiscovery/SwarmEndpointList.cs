@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.Extensions.Primitives;
 
 namespace Swarm.ServiceDiscovery;
@@ -9,5 +10,7 @@ namespace Swarm.ServiceDiscovery;
 public sealed record SwarmEndpointList(IReadOnlyList<SwarmEndpoint> Endpoints, IChangeToken ChangeToken)
 {
     /// <summary>Gets whether the endpoints are balancers of nodes, and not tasks.</summary>
-    internal bool IsBalanced { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsBalanced { get; init; }
 }

@@ -12,13 +12,3 @@ internal interface IHostnameIndex
     /// <summary>Gets at least the nodes that report a host name that belongs to the given node, in the same order.</summary>
     IEnumerable<Node> NodesWithHostnameOf(string ownerId);
 }
-
-/// <summary>Uses the <see cref="IHostnameIndex"/> of a reader. A reader without this index returns all nodes.</summary>
-internal static class HostnameLookups
-{
-    public static IEnumerable<Node> NodesWithHostname(this IStoreReader state, string hostname) =>
-        state is IHostnameIndex index ? index.NodesWithHostname(hostname) : state.All<Node>();
-
-    public static IEnumerable<Node> NodesWithHostnameOf(this IStoreReader state, string ownerId) =>
-        state is IHostnameIndex index ? index.NodesWithHostnameOf(ownerId) : state.All<Node>();
-}

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Store.Internal;
 using Swarm.Store.Tables;
 using Swarm.Store.Trees;
 

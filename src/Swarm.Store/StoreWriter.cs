@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Specs;
+using Swarm.Core.Internal;
+using Swarm.Store.Internal;
 using Swarm.Store.Writer;
 
 namespace Swarm.Store;
@@ -106,7 +107,9 @@ public sealed class StoreWriter : IAsyncDisposable
     public ulong LeadingTerm => Volatile.Read(ref _term);
 
     /// <summary>Gets the counters after the last step of the writer.</summary>
-    internal WriterCounters Counters => Volatile.Read(ref _counters);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public WriterCounters Counters => Volatile.Read(ref _counters);
 
     /// <summary>Starts to receive events from the log.</summary>
     /// <exception cref="InvalidOperationException">The writer is already started.</exception>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Store;
 
 /// <summary>The limits of a writer.</summary>
@@ -45,7 +47,9 @@ public sealed class StoreWriterOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range.</exception>
-    internal void Validate()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
     {
         Check(MaxCommandsPerTurn, 1, 1_000_000, nameof(MaxCommandsPerTurn));
         Check(MaxWritesPerController, 1, 1_000_000, nameof(MaxWritesPerController));

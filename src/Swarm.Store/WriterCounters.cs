@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.ObjectModel;
+using System.ComponentModel;
 
-namespace Swarm.Store;
+namespace Swarm.Store.Internal;
 
 /// <summary>The counters of a writer since its creation. Immutable.</summary>
-internal sealed record WriterCounters
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record WriterCounters
 {
     /// <summary>Gets the number of turns in which commands or controllers ran.</summary>
     public long Turns { get; internal init; }

@@ -7,13 +7,13 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
-using Swarm.Simulation;
 using Swarm.Store;
-using Swarm.Store.Testing;
+using Swarm.Store.Internal;
 
 namespace Swarm.Testing;
 

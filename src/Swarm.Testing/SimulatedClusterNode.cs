@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent;
 using Swarm.Hosting;
-using Swarm.Simulation;
-using Swarm.Store.Testing;
+using Swarm.Hosting.Internal;
+using Swarm.Store.Internal;
 
 namespace Swarm.Testing;
 

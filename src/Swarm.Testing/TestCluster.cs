@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
@@ -7,8 +8,9 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
 

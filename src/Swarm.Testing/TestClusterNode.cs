@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Runtime;
 

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// A control group (cgroup v2) and all cgroups below it. A process can create cgroups below its own and move to them. So all methods include
 /// these cgroups. Thread-safe.
 /// </summary>
 /// <param name="path">The directory of the cgroup. It does not need to exist.</param>
-internal sealed class Cgroup(string path)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class Cgroup(string path)
 {
     private const string ProcessesFile = "cgroup.procs";
     private const string KillFile = "cgroup.kill";
 
     /// <summary>Gets the directory of the cgroup.</summary>
-    public string Path => path;
+    internal string Path => path;
 
     /// <summary>Finds the mount point of the cgroup v2 hierarchy.</summary>
     /// <returns>The directory, or null if this system has no cgroup v2.</returns>

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable CS1591, CA1401, CA1707 // These are the names of the C library. Its manual pages describe them.
 using System.Runtime.InteropServices;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>The functions for processes and users.</summary>
-internal static unsafe partial class LibC
+public static unsafe partial class LibC
 {
     // spawn.h
     public const short POSIX_SPAWN_RESETIDS = 0x01;
@@ -19,7 +20,7 @@ internal static unsafe partial class LibC
     public static partial uint getegid();
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int kill(int pid, int signal);
+    internal static partial int kill(int pid, int signal);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int waitpid(int pid, out int status, int options);
@@ -88,10 +89,10 @@ internal static unsafe partial class LibC
     public static partial int getpwuid_r(uint uid, Passwd* entry, byte* buffer, nuint length, out Passwd* result);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int getgrnam_r(string name, GroupEntry* entry, byte* buffer, nuint length, out GroupEntry* result);
+    internal static partial int getgrnam_r(string name, GroupEntry* entry, byte* buffer, nuint length, out GroupEntry* result);
 
     [LibraryImport("libc")]
-    public static partial int getgrgid_r(uint gid, GroupEntry* entry, byte* buffer, nuint length, out GroupEntry* result);
+    internal static partial int getgrgid_r(uint gid, GroupEntry* entry, byte* buffer, nuint length, out GroupEntry* result);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     public static partial int getgrouplist(string user, uint group, uint* groups, int* count);
@@ -108,16 +109,16 @@ internal static unsafe partial class LibC
     public struct Passwd
     {
         public byte* Name;
-        public byte* Password;
+        internal byte* Password;
         public uint Uid;
         public uint Gid;
-        public byte* Gecos;
+        internal byte* Gecos;
         public byte* Home;
-        public byte* Shell;
+        internal byte* Shell;
     }
 
     [StructLayout(LayoutKind.Sequential)]
-    public struct GroupEntry
+    internal struct GroupEntry
     {
         public byte* Name;
         public byte* Password;

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable CS1591, CA1401, CA1707 // These are the names of the C library. Its manual pages describe them.
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>The functions for sockets of families that .NET does not know.</summary>
-internal static partial class LibC
+public static partial class LibC
 {
     // sys/socket.h, sys/mount.h
     public const int AF_INET = 2;
     public const int AF_NETLINK = 16;
     public const int SOCK_DGRAM = 2;
     public const int SOCK_RAW = 3;
-    public const int SOCK_CLOEXEC = 0x80000;
+    internal const int SOCK_CLOEXEC = 0x80000;
     public const int MSG_TRUNC = 0x20;
     public const int MNT_DETACH = 2;
 

@@ -3,10 +3,10 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>The functions for terminals, and for reads and writes that can fail in normal operation.</summary>
-internal static unsafe partial class LibC
+public static unsafe partial class LibC
 {
     private const int MaxTerminalName = 256;
 

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable CS1591 // These are the names of the C library. Its manual pages describe them.
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// Functions of the C library that .NET does not provide. Works with glibc and musl. Most functions return -1 after an error and set the
 /// last error (<see cref="Marshal.GetLastPInvokeError"/>). This file contains helper methods and the functions for files.
 /// </summary>
-internal static unsafe partial class LibC
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static unsafe partial class LibC
 {
     /// <summary>The permissions rw------- for a new file.</summary>
     public const uint OwnerOnly = 0x180;
@@ -37,7 +40,7 @@ internal static unsafe partial class LibC
     public static SafeFileHandle TryOpen(string path, int flags, uint mode = 0) => TryOpen(CurrentDirectory, ToCString(path), flags, mode);
 
     /// <summary>Opens a file in a directory. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
-    public static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
+    internal static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
     {
         int descriptor;
         do
@@ -121,16 +124,16 @@ internal static unsafe partial class LibC
     private static partial int openat(SafeHandle directory, in byte path, int flags, uint mode);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int mkdirat(SafeHandle directory, in byte path, uint mode);
+    internal static partial int mkdirat(SafeHandle directory, in byte path, uint mode);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int unlinkat(SafeHandle directory, in byte path, int flags);
+    internal static partial int unlinkat(SafeHandle directory, in byte path, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int renameat2(SafeHandle from, in byte path, SafeHandle to, in byte newPath, uint flags);
+    internal static partial int renameat2(SafeHandle from, in byte path, SafeHandle to, in byte newPath, uint flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int statx(SafeHandle directory, in byte path, int flags, uint mask, ref byte buffer);
+    internal static partial int statx(SafeHandle directory, in byte path, int flags, uint mask, ref byte buffer);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fchown(SafeHandle file, uint user, uint group);
@@ -139,7 +142,7 @@ internal static unsafe partial class LibC
     public static partial int fchownat(SafeHandle directory, in byte path, uint user, uint group, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int fchmod(SafeHandle file, uint mode);
+    internal static partial int fchmod(SafeHandle file, uint mode);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int access(string path, int mode);
@@ -154,7 +157,7 @@ internal static unsafe partial class LibC
     private static partial nint write(SafeHandle file, byte* buffer, nuint length);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial long lseek(SafeHandle file, long offset, int origin);
+    internal static partial long lseek(SafeHandle file, long offset, int origin);
 
     [LibraryImport("libc", SetLastError = true)]
     private static partial int fsync(SafeHandle file);
@@ -172,7 +175,7 @@ internal static unsafe partial class LibC
     public static partial int pipe2(int* ends, int flags);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int link(string path, string newPath);
+    internal static partial int link(string path, string newPath);
 
     [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int mount(string source, string target, string? type, ulong flags, nint data);

@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable CS1591, CA1401, CA1707 // These are the names of the C library. Its manual pages describe them.
+using System.ComponentModel;
 using System.Runtime.InteropServices;
 
-namespace Swarm.Unix;
+namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// Constants of the Linux kernel that depend on the processor. This is the only place for such constants. The names are those of the kernel
 /// headers. A test compares all values with the headers of both architectures.
 /// </summary>
-internal sealed record ProcessorConstants
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ProcessorConstants
 {
-    public static readonly ProcessorConstants X64 = new()
+    internal static readonly ProcessorConstants X64 = new()
     {
         O_DIRECTORY = 0x10000,
         O_NOFOLLOW = 0x20000,
@@ -19,7 +22,7 @@ internal sealed record ProcessorConstants
         SYS_setresgid = 119,
     };
 
-    public static readonly ProcessorConstants Arm64 = new()
+    internal static readonly ProcessorConstants Arm64 = new()
     {
         O_DIRECTORY = 0x4000,
         O_NOFOLLOW = 0x8000,

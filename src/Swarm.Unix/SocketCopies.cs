@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Unix;
+using System.ComponentModel;
+
+namespace Swarm.Unix.Internal;
 
 /// <summary>
 /// Gives each container its own copy of a unix socket. A server that restarts creates a new socket, but a container keeps the file that it
 /// has mounted. So <see cref="Renew"/> mounts the new socket over all copies. A container with a shared copy sees the new socket at once.
 /// The copies are in a directory beside the socket.
 /// </summary>
-internal static class SocketCopies
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class SocketCopies
 {
     /// <summary>Creates a copy. Replaces an existing one.</summary>
     /// <param name="socket">The path of the socket.</param>
@@ -52,6 +55,7 @@ internal static class SocketCopies
         }
     }
 
+    /// <summary>Gets the names that belong to a socket and its copies.</summary>
     public static string[] GetNames(string socket) =>
         Directory.Exists(FolderOf(socket)) ? [.. Directory.GetFiles(FolderOf(socket)).Select(static f => Path.GetFileName(f))] : [];
 

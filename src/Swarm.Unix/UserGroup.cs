@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Unix;
+using System.ComponentModel;
+
+namespace Swarm.Unix.Internal;
 
 /// <summary>Finds groups of the operating system, and gives files to them.</summary>
-internal static class UserGroup
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class UserGroup
 {
     private const int BufferBytes = 64 * 1024;
 

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace Swarm.Architecture.Tests;
@@ -23,15 +26,18 @@ public sealed class DependencyTests
         ["Swarm.Rpc"] = ["Swarm.Core"],
         ["Swarm.Runtime"] = ["Swarm.Core"],
         ["Swarm.Runtime.Docker"] = ["Swarm.Runtime"],
-        ["Swarm.Agent"] = ["Swarm.Runtime", "Swarm.Rpc", "Swarm.Networking"],
+        ["Swarm.Runtime.Process"] = ["Swarm.Runtime"],
+        ["Swarm.Agent"] = ["Swarm.Runtime", "Swarm.Rpc"],
+        ["Swarm.Agent.Networking"] = ["Swarm.Agent", "Swarm.Networking"],
         ["Swarm.Manager"] = ["Swarm.Store", "Swarm.Scheduler", "Swarm.Raft", "Swarm.Rpc"],
         ["Swarm.Client"] = ["Swarm.Rpc", "Swarm.Scheduler"],
         ["Swarm.ServiceDiscovery"] = ["Swarm.Client"],
-        ["Swarm.Yarp"] = ["Swarm.ServiceDiscovery"],
+        ["Swarm.Gateway"] = ["Swarm.ServiceDiscovery"],
         ["Swarm.Hosting"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client"],
         ["Swarm.EngineApi"] = ["Swarm.Hosting", "Swarm.Runtime.Docker"],
         ["Swarm.Dashboard"] = ["Swarm.Client"],
-        ["Swarm.Aspire"] = ["Swarm.Client"],
+        ["Swarm.Compose"] = ["Swarm.Client"],
+        ["Swarm.Aspire"] = ["Swarm.Compose"],
         ["Swarm.Testing"] = ["Swarm.Hosting"],
     };
 
@@ -85,7 +91,10 @@ public sealed class DependencyTests
             project.Contains("Microsoft.AspNetCore.App", StringComparison.Ordinal)
             || References(package).Exists(static r => r.Contains("AspNetCore", StringComparison.Ordinal));
 
-        Assert.Equal(package is "Swarm.Hosting" or "Swarm.Agent" or "Swarm.Yarp" or "Swarm.EngineApi" or "Swarm.Dashboard", usesAspNet);
+        Assert.Equal(
+            package is "Swarm.Hosting" or "Swarm.Agent.Networking" or "Swarm.Gateway" or "Swarm.EngineApi" or "Swarm.Dashboard",
+            usesAspNet
+        );
     }
 
     [Theory]
@@ -114,6 +123,60 @@ public sealed class DependencyTests
             from method in type.GetMethods(BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
             where method.IsVirtual && (method.IsAssembly || method.IsFamilyAndAssembly)
             select $"{type.Name}.{method.Name}"
+        );
+
+    [Fact]
+    public void Hosting_BringsNoOptionalPart()
+    {
+        string[] optional =
+        [
+            "Swarm.Networking",
+            "Swarm.Agent.Networking",
+            "Swarm.Compose",
+            "Swarm.Runtime.Process",
+            "MessagePack",
+            "YamlDotNet",
+        ];
+        string[] packages = ["Swarm.Hosting", .. Reachable("Swarm.Hosting")];
+
+        Assert.Empty(packages.SelectMany(References).Intersect(optional));
+    }
+
+    [Theory]
+    [MemberData(nameof(Packages))]
+    public void Internals_AreVisibleToNoOtherPackage(string package) =>
+        Assert.Empty(
+            Assembly
+                .Load(package)
+                .GetCustomAttributes<InternalsVisibleToAttribute>()
+                .Select(a => a.AssemblyName)
+                .Intersect(Dependencies.Keys)
+        );
+
+    [Theory]
+    [MemberData(nameof(Packages))]
+    public void Namespaces_BeginWithThePackage(string package)
+    {
+        // Extension methods are in the namespace of the type that they extend.
+        static bool HasExtensions(string file) => file.EndsWith("Extensions.cs", StringComparison.Ordinal);
+
+        Assert.Empty(
+            from file in RepositoryRoot.Files($"src/{package}", "*.cs")
+            let name = Regex.Match(File.ReadAllText(file), "^namespace (.*);", RegexOptions.Multiline).Groups[1].Value
+            where name.StartsWith("Swarm.", StringComparison.Ordinal) || !HasExtensions(file)
+            where !$"{name}.".StartsWith($"{package}.", StringComparison.Ordinal)
+            select RepositoryRoot.Relative(file)
+        );
+    }
+
+    [Theory]
+    [MemberData(nameof(Packages))]
+    public void TypesForOurOwnPackages_AreHiddenFromIntelliSense(string package) =>
+        Assert.Empty(
+            from type in Assembly.Load(package).GetExportedTypes()
+            where type.Namespace == $"{package}.Internal" && !type.IsNested
+            where type.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State != EditorBrowsableState.Never
+            select type.Name
         );
 
     [Fact]

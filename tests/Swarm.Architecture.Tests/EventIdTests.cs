@@ -13,15 +13,16 @@ public sealed partial class EventIdTests
     private static readonly SortedDictionary<string, int[]> Blocks = new(StringComparer.Ordinal)
     {
         ["Swarm.Hosting"] = [0],
-        ["Swarm.Agent"] = [100, 900],
+        ["Swarm.Agent"] = [100],
+        ["Swarm.Agent.Networking"] = [900],
         ["Swarm.Manager"] = [200, 700],
         ["Swarm.Store"] = [300],
         ["Swarm.Rpc"] = [400],
-        ["Swarm.Runtime"] = [500],
+        ["Swarm.Runtime.Process"] = [500],
         ["Swarm.Runtime.Docker"] = [600],
         ["Swarm.Raft.Hosting"] = [800],
         ["Swarm.ServiceDiscovery"] = [1000],
-        ["Swarm.Yarp"] = [1100],
+        ["Swarm.Gateway"] = [1100],
         ["Swarm.EngineApi"] = [1200],
         ["Swarm.Dashboard"] = [1300],
     };

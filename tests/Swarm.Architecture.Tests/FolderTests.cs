@@ -26,14 +26,14 @@ public sealed class FolderTests
     private static readonly Dictionary<string, Layout> Layouts = new()
     {
         ["Swarm.Agent"] = new(Shared: ["Threading"], Connecting: []),
-        ["Swarm.Client"] = new(Shared: ["Explanations", "Watching"], Connecting: ["Compose"]),
+        ["Swarm.Client"] = new(Shared: ["Explanations", "Watching"], Connecting: []),
         ["Swarm.Core"] = new(Shared: [], Connecting: ["Specs"]),
         ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
         ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
         ["Swarm.Hosting"] = new(Shared: ["Identity", "Transport"], Connecting: []),
         ["Swarm.Manager"] = new(Shared: ["Admission", "Collections", "Reactors", "Store"], Connecting: []),
         ["Swarm.Rpc"] = new(Shared: ["Callers", "Security"], Connecting: []),
-        ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess", "Processes"]),
+        ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess"]),
         ["Swarm.Runtime.Docker"] = new(Shared: ["Engine"], Connecting: ["Tasks"]),
         ["Swarm.Testing"] = new(Shared: ["Checks", "Workload"], Connecting: []),
     };
@@ -41,12 +41,15 @@ public sealed class FolderTests
     // Each of these packages is one thing, and its folders are layers. So all its folders are shared.
     private static readonly string[] Layered =
     [
+        "Swarm.Agent.Networking",
         "Swarm.Aspire",
+        "Swarm.Compose",
+        "Swarm.Gateway",
         "Swarm.Networking",
         "Swarm.Raft",
+        "Swarm.Runtime.Process",
         "Swarm.Scheduler",
         "Swarm.Store",
-        "Swarm.Yarp",
     ];
 
     // All compilations use the same objects, so that each assembly is read once.

@@ -25,7 +25,7 @@ public sealed partial class ObservabilityTests
         CreateStaticFields(typeof(Meter));
         await RunClusterAsync(listener);
 
-        using var gateway = new Yarp.Serving.RequestRecorder(
+        using var gateway = new Swarm.Gateway.Serving.RequestRecorder(
             hasAccessLog: false,
             TimeProvider.System,
             NullLoggerFactory.Instance,

@@ -2,11 +2,8 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Security;
-using Swarm.Specs;
 
 namespace Swarm.Architecture.Tests;
 

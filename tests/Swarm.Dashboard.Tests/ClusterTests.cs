@@ -9,7 +9,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
 using Swarm.Hosting;
-using Swarm.Specs;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Dashboard.Contract;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
-using Swarm.Specs;
 
 namespace Swarm.DashboardPage.Tests;
 

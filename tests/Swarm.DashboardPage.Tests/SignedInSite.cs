@@ -6,10 +6,10 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Dashboard;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
-using Swarm.Specs;
 using Swarm.Testing;
 using TestCluster = Swarm.Testing.TestCluster;
 

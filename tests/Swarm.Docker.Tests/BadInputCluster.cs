@@ -9,7 +9,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
-using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.Runtime.Docker;
 using Swarm.Store;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;

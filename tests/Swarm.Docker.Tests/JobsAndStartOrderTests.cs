@@ -3,8 +3,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Docker.Testing;
-using Swarm.Specs;
 
 namespace Swarm.Docker.Tests;
 

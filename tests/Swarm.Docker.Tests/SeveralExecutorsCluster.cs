@@ -4,15 +4,11 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
-using Swarm.Hosting;
 using Swarm.Runtime;
-using Swarm.Runtime.Docker;
-using Swarm.Runtime.Process;
 
 namespace Swarm.Docker.Tests;
 

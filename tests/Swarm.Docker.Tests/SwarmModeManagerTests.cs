@@ -145,8 +145,8 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         {
             await CreateAsync(client, "password");
             await client.Services.CreateAsync(
-                Specs
-                    .ServiceBuilder.Replicated("web", replicas: 0)
+                Swarm
+                    .Core.ServiceBuilder.Replicated("web", replicas: 0)
                     .Image(PrivateEngine.Image)
                     .Container(static c => c.Secret("password"))
                     .FollowSecret("password"),

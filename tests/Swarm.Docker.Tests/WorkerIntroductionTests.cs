@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Swarm.Agent.Networking;
 using Swarm.Docker.Tests.Gossip;
-using Swarm.Networking.Gossip;
 
 namespace Swarm.Docker.Tests;
 

@@ -23,7 +23,7 @@ public sealed class ComposeDocumentTests : IAsyncLifetime
         (string, string) socket = ("/var/run/swarmd.sock", _cluster.Socket);
 
         string first = await DocumentedCode.RunAsync(
-            "src/Swarm.Client/README.md",
+            "src/Swarm.Compose/README.md",
             "GREETING",
             socket,
             ("image: nginx:alpine", "x-swarm-process: sleep 100000")

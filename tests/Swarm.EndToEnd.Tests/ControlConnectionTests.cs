@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.EndToEnd.Tests;
 

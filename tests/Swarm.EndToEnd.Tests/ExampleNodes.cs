@@ -3,8 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
-using Swarm.Runtime;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.EndToEnd.Tests;
 

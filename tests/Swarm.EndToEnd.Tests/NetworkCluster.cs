@@ -2,9 +2,10 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Networking;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
-using Swarm.Specs;
 
 namespace Swarm.EndToEnd.Tests;
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 

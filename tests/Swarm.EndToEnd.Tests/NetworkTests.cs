@@ -2,7 +2,6 @@
 using System.Net;
 using System.Text.RegularExpressions;
 using Swarm.Core;
-using Swarm.Specs;
 using Node = Swarm.Api.Objects.Node;
 
 namespace Swarm.EndToEnd.Tests;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.RegularExpressions;
 using Swarm.Client;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 
@@ -16,9 +16,11 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.Agent"] = @"^I am hello\.1\.",
         ["Swarm.Api"] = "^web: from 3 to 5\nread-only clients may send it: False$",
         ["Swarm.Client"] = "^5/5$",
+        ["Swarm.Compose"] = "^shop_web runs$",
         ["Swarm.Core"] = "^web reserves 536870912 bytes\nweb 80/Tcp\ndns 53/Udp$",
         ["Swarm.Dashboard"] = "^Open http://localhost:5000/swarm/.*#.+\nlistens$",
         ["Swarm.EngineApi"] = "^listens$",
+        ["Swarm.Gateway"] = "^listens$",
         ["Swarm.Hosting"] = "^(copy [12] is running\n){2}$",
         ["Swarm.Manager"] = "^SWMTKN-1-",
         ["Swarm.Networking"] = @"^IPVS: \w+, nftables: (True|False), best balancer: ",
@@ -26,12 +28,12 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.Raft.Hosting"] = "^result 42, value 42$",
         ["Swarm.Rpc"] = "^-----BEGIN CERTIFICATE-----",
         ["Swarm.Runtime"] = "^$",
+        ["Swarm.Runtime.Process"] = "^$",
         ["Swarm.Scheduler"] = @"^(web\.[12]: node-[12]\n){2}web\.3: no suitable node \(insufficient resources on 2 nodes",
         ["Swarm.ServiceDiscovery"] = "^service shop\n",
         ["Swarm.Store"] = @"^password: 1 change in entry \d+$",
         ["Swarm.Testing"] = @"^(slot \d+ runs on node-\d\n){30}$",
         ["Swarm.Unix"] = "^$",
-        ["Swarm.Yarp"] = "^listens$",
     };
 
     // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests the example that needs an engine.

@@ -9,9 +9,9 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
-using Swarm.Store;
 
 namespace Swarm.Hosting.Tests;
 

@@ -8,7 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Orchestration;
+using Swarm.Manager.Internal;
 using Swarm.Runtime;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -94,7 +94,7 @@ public sealed class ExtensionPointTests : IDisposable
         await host.StartAsync(cancellationToken);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
 
-        await client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("work").Work("work"), cancellationToken);
+        await client.Services.CreateAsync(Swarm.Core.ServiceBuilder.Replicated("work").Work("work"), cancellationToken);
 
         await WaitForReasonAsync(client, "no good-day", cancellationToken).WaitAsync(TestLimits.Hang, cancellationToken);
         Node node = Assert.Single(await client.Nodes.ListAsync(cancellationToken: cancellationToken));
@@ -143,7 +143,7 @@ public sealed class ExtensionPointTests : IDisposable
             cancellationToken
         );
         await client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("read").Work(work => work.Name("read").Secret("password")),
+            Swarm.Core.ServiceBuilder.Replicated("read").Work(work => work.Name("read").Secret("password")),
             cancellationToken
         );
 

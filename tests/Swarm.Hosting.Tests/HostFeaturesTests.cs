@@ -8,9 +8,9 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

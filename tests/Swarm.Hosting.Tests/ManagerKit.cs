@@ -5,10 +5,11 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;

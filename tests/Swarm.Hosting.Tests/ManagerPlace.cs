@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 

@@ -4,12 +4,11 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Agent;
-using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;

@@ -2,7 +2,7 @@
 using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 

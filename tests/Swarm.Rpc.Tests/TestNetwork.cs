@@ -3,9 +3,8 @@ using System.Text;
 using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Rpc.Internal;
+
 namespace Swarm.Rpc.Tests;
 
 /// <summary>Decides about each transmission with a function of the test. Default: delivers everything at once.</summary>

@@ -6,11 +6,11 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Manager;
-using Swarm.Runtime;
-using Swarm.Specs;
 using Swarm.Store;
 
 namespace Swarm.Testing.Tests;

@@ -6,7 +6,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
-using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests;
 
@@ -57,7 +56,7 @@ public sealed class SecretDriverTests
             }
         );
         await cluster.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password"))
+            Swarm.Core.ServiceBuilder.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password"))
         );
     }
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Unix.Internal;
+
 namespace Swarm.Unix.Tests;
 
 public sealed class DirectoryHandleTests : IDisposable

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Runtime;
 using Swarm.Store;

@@ -3,12 +3,11 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Agent;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace LargeSnapshot;

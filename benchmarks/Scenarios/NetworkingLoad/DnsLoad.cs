@@ -5,6 +5,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 
 namespace NetworkingLoad;
 

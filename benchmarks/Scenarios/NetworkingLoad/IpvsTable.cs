@@ -2,6 +2,7 @@
 using System.Net;
 using System.Text;
 using Swarm.Networking;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;

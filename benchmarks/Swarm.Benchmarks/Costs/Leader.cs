@@ -3,8 +3,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
 namespace Swarm.Benchmarks.Costs;

@@ -8,8 +8,8 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Managers;

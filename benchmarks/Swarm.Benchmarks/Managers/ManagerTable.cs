@@ -3,9 +3,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Managers;

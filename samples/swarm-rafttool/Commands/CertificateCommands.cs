@@ -5,7 +5,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Samples.RaftTool.Commands;

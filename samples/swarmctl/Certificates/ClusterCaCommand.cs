@@ -4,8 +4,8 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -5,8 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 

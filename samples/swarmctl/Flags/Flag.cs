@@ -2,7 +2,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Specs;
 using ProtoDuration = Google.Protobuf.WellKnownTypes.Duration;
 
 namespace Swarm.Samples.Swarmctl;

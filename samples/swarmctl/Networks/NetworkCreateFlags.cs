@@ -4,7 +4,6 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using GoDuration = Swarm.Specs.GoDuration;
+using GoDuration = Swarm.Core.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -2,8 +2,8 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Client;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -2,8 +2,8 @@
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
-using Swarm.Core;
 using Swarm.Dashboard;
 using Swarm.Hosting;
 using Swarm.Manager;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.EngineApi;
 
 namespace Swarmd.DockerApi;

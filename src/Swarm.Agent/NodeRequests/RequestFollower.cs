@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
-using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Threading;
 using Swarm.Api;

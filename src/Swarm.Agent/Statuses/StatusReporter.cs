@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
-using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Agent.Statuses;

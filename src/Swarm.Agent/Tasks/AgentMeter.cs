@@ -3,7 +3,8 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Runtime;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent;
 

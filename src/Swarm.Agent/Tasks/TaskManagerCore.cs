@@ -4,7 +4,7 @@ using Swarm.Agent.Assignments;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 

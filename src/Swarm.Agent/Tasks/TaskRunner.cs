@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Threading;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;

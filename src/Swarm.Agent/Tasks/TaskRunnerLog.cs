@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 

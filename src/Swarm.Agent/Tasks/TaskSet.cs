@@ -3,10 +3,12 @@ using System.Collections.Concurrent;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;

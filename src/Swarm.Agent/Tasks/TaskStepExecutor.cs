@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 

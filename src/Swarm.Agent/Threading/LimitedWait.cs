@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Agent.Threading;
+using System.ComponentModel;
+
+namespace Swarm.Agent.Internal;
 
 /// <summary>
 /// Limits the wait for the code of plugins and executors. This code can ignore the cancellation of a call, for example because it blocks its
 /// thread. Use it only in a mailbox.
 /// </summary>
-internal static class LimitedWait
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class LimitedWait
 {
     /// <summary>Waits until all calls have ended, but not longer than a limit. After the limit, the calls continue.</summary>
     /// <param name="calls">
@@ -31,7 +34,7 @@ internal static class LimitedWait
     }
 
     /// <summary>Waits for a time. A cancellation ends the wait without an error. Works also outside of a mailbox.</summary>
-    internal static async Task DelayAsync(TimeSpan delay, TimeProvider time, CancellationToken cancellationToken)
+    public static async Task DelayAsync(TimeSpan delay, TimeProvider time, CancellationToken cancellationToken)
     {
         try
         {

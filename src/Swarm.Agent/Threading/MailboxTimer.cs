@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 
-namespace Swarm.Agent.Threading;
+namespace Swarm.Agent.Internal;
 
 /// <summary>
 /// Runs an action in a mailbox at a given time. The time can be changed. Uses a clock that never goes back. Use it only in that mailbox.
 /// </summary>
-internal sealed class MailboxTimer
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MailboxTimer
 {
     private readonly Mailbox _mailbox;
     private readonly Func<DateTimeOffset> _now;
@@ -14,7 +16,8 @@ internal sealed class MailboxTimer
     private readonly ITimer _timer;
     private DateTimeOffset? _due;
 
-    internal MailboxTimer(Mailbox mailbox, Func<DateTimeOffset> now, Action action)
+    /// <summary>Creates a timer that runs an action in a mailbox.</summary>
+    public MailboxTimer(Mailbox mailbox, Func<DateTimeOffset> now, Action action)
     {
         _mailbox = mailbox;
         _now = now;
@@ -33,7 +36,7 @@ internal sealed class MailboxTimer
 
     /// <summary>Changes the time of the timer.</summary>
     /// <param name="due">The new time. If it is in the past, the action runs immediately. Null stops the timer.</param>
-    internal void Set(DateTimeOffset? due)
+    public void Set(DateTimeOffset? due)
     {
         if (due == _due)
         {
@@ -45,7 +48,7 @@ internal sealed class MailboxTimer
     }
 
     /// <summary>Stops the timer permanently.</summary>
-    internal void Stop()
+    public void Stop()
     {
         _due = null;
         _timer.Dispose();

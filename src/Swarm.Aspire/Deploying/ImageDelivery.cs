@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Aspire.Composing;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Aspire.Deploying;
 

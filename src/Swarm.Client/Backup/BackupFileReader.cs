@@ -5,7 +5,6 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 
 namespace Swarm.Client;

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client;
 

@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client;
 

@@ -2,8 +2,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client;
 

@@ -2,8 +2,9 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
-using static Swarm.Client.ApiCalls;
+using Swarm.Client.Internal;
+using Swarm.Rpc;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListClustersRequest.Types.Filters;
 
 namespace Swarm.Client;

@@ -2,7 +2,6 @@
 using Grpc.Core;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Client;
 

@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 
 namespace Swarm.Client;
 

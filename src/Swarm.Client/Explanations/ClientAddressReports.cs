@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Client;
+namespace Swarm.Client.Internal;
 
 /// <summary>Explains whether the tasks of a service see the addresses of the clients of a published port. Pure.</summary>
-internal static class ClientAddressReports
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ClientAddressReports
 {
     /// <summary>Gets why some or all connections to a published port have a translated address.</summary>
     /// <param name="service">The service.</param>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+namespace Swarm.Client;
 
 /// <summary>Compares names, to suggest the right one after a spelling mistake. Thread-safe.</summary>
 public static class EditDistance

@@ -3,7 +3,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using GoDuration = Swarm.Specs.GoDuration;
+using GoDuration = Swarm.Core.GoDuration;
 
 namespace Swarm.Client;
 

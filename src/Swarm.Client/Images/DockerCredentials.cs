@@ -3,9 +3,8 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Text;
 using System.Text.Json;
-using Swarm.Client.Images;
 using Swarm.Core;
-using Swarm.Specs;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 

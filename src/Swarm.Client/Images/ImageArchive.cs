@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Formats.Tar;
 using System.IO.Compression;
 using System.Text;
@@ -6,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.Client.Images;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -57,7 +59,9 @@ public static class ImageArchive
     /// <returns>64 hexadecimal digits.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    internal static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
     {
         var digest = new ImageDigest();
         JsonNode? manifest = null;
@@ -94,7 +98,9 @@ public static class ImageArchive
     /// <returns>Completes when the copy is written.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    internal static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
     {
         ImageReference parts = ImageReference.Parse(name);
         bool isRenamed = false;

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client.Images;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Client;

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
 using Swarm.Api;
 using Swarm.Client.Images;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Specs;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -91,7 +93,9 @@ public sealed class ImageResolver : IDisposable
     /// <param name="cancellationToken">Cancels the requests.</param>
     /// <returns>The manifest.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="ResolveAsync"/>.</exception>
-    internal Task<ImageManifest> InspectAsync(
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<ImageManifest> InspectAsync(
         string image,
         RegistryCredentials? credentials = null,
         CancellationToken cancellationToken = default
@@ -266,16 +270,3 @@ internal sealed class RegistryProxy(IWebProxy system) : IWebProxy
     /// <inheritdoc/>
     public bool IsBypassed(Uri host) => host.IsLoopback || system.IsBypassed(host);
 }
-
-/// <summary>The manifest of an image in a registry. Immutable.</summary>
-/// <param name="MediaType">The format of the manifest, for example <c>application/vnd.oci.image.index.v1+json</c>.</param>
-/// <param name="Digest">The digest, which identifies the exact content of the image: <c>sha256:…</c>.</param>
-/// <param name="Size">The size of the manifest in bytes, without the layers of the image.</param>
-/// <param name="Platforms">The platforms of the image. Empty if they are not known.</param>
-internal sealed record ImageManifest(string MediaType, string Digest, long Size, IReadOnlyList<ImagePlatform> Platforms);
-
-/// <summary>A platform on which an image runs. Immutable.</summary>
-/// <param name="Os">The operating system, for example <c>linux</c>.</param>
-/// <param name="Architecture">The processor architecture, for example <c>amd64</c> or <c>arm</c>.</param>
-/// <param name="Variant">The variant of the architecture, for example <c>v7</c>. Empty if there is none.</param>
-internal sealed record ImagePlatform(string Os, string Architecture, string Variant);

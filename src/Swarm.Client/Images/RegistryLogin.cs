@@ -3,7 +3,7 @@ using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Client.Images;
 

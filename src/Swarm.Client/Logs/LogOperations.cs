@@ -2,7 +2,7 @@
 using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.Client;

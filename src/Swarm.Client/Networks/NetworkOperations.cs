@@ -2,7 +2,8 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using static Swarm.Client.ApiCalls;
+using Swarm.Client.Internal;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListNetworksRequest.Types.Filters;
 
 namespace Swarm.Client;
@@ -14,7 +15,7 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
         : base(calls, ObjectKind.Network) { }
 
     /// <summary>Creates a network.</summary>
-    /// <param name="spec">The spec of the network, for example from <see cref="Specs.NetworkBuilder.Overlay"/>.</param>
+    /// <param name="spec">The spec of the network, for example from <see cref="Swarm.Core.NetworkBuilder.Overlay"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The network can still be created.</param>
     /// <returns>The network as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>

@@ -2,7 +2,8 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using static Swarm.Client.ApiCalls;
+using Swarm.Client.Internal;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListNodesRequest.Types.Filters;
 
 namespace Swarm.Client;

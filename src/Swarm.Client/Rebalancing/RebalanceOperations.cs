@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 

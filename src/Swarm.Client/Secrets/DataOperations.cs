@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -151,7 +154,9 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     }
 
     /// <summary>Creates the next version with other labels and settings. The spec does not change: the version gets a copy of it.</summary>
-    internal Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
         CreateNextAsync(
             reference,
             (_, annotations) =>

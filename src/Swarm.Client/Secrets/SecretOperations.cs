@@ -3,8 +3,9 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using static Swarm.Client.ApiCalls;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListSecretsRequest.Types.Filters;
 
 namespace Swarm.Client;

@@ -50,7 +50,7 @@ public sealed class ServiceHandle
 
     /// <summary>Replaces the spec of the service. If another client changes the service at the same time, the method retries.</summary>
     /// <param name="change">
-    /// Creates the new spec from the stored spec, for example with <see cref="Specs.ServiceBuilder.From"/>. It can be called more than once.
+    /// Creates the new spec from the stored spec, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It can be called more than once.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle with the new spec. Use its <see cref="WaitAsync"/> to wait for the end of the update.</returns>

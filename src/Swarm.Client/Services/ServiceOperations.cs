@@ -3,8 +3,10 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using static Swarm.Client.ApiCalls;
+using Swarm.Core.Internal;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListServicesRequest.Types.Filters;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
@@ -48,7 +50,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         new(this, await ResolveAsync(reference, cancellationToken));
 
     /// <summary>Creates a service.</summary>
-    /// <param name="spec">The spec of the service, for example from <see cref="Specs.ServiceBuilder.Replicated"/>.</param>
+    /// <param name="spec">The spec of the service, for example from <see cref="Swarm.Core.ServiceBuilder.Replicated"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The service can still be created.</param>
     /// <returns>A handle for the new service. Use it to wait until the service runs.</returns>
     /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
@@ -91,7 +93,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// </summary>
     /// <param name="id">The id or the name of the service.</param>
     /// <param name="change">
-    /// Creates the new spec from the stored spec, for example with <see cref="Specs.ServiceBuilder.From"/>. It can be called more than once.
+    /// Creates the new spec from the stored spec, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It can be called more than once.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>

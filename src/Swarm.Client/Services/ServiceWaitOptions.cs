@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Client;
 
 /// <summary>Options for waiting for a service.</summary>
@@ -33,5 +35,7 @@ public sealed class ServiceWaitOptions
         }
     }
 
-    internal ServiceWaitOptions Copy() => (ServiceWaitOptions)MemberwiseClone();
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ServiceWaitOptions Copy() => (ServiceWaitOptions)MemberwiseClone();
 }

@@ -5,8 +5,9 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using static Swarm.Client.ApiCalls;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;

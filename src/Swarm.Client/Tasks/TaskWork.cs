@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 
-namespace Swarm.Core;
+namespace Swarm.Client;
 
 /// <summary>Describes what a task runs, for tables.</summary>
 public static class TaskWork

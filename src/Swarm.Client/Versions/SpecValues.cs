@@ -7,7 +7,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Client;
 

@@ -2,7 +2,8 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using static Swarm.Client.ApiCalls;
+using Swarm.Client.Internal;
+using static Swarm.Client.Internal.ApiCalls;
 using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 
 namespace Swarm.Client;
@@ -14,7 +15,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
         : base(calls, ObjectKind.Volume) { }
 
     /// <summary>Creates a volume.</summary>
-    /// <param name="spec">The spec of the volume, for example from <see cref="Specs.VolumeBuilder.Create"/>.</param>
+    /// <param name="spec">The spec of the volume, for example from <see cref="Swarm.Core.VolumeBuilder.Create"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The volume can still be created.</param>
     /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>

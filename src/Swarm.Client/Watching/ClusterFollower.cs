@@ -1,33 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Client;
-
-/// <summary>A copy of the nodes, services and tasks of a cluster.</summary>
-internal interface IClusterCopy
-{
-    /// <summary>Adds or replaces an object.</summary>
-    void Put(IStoreObject o);
-
-    void Remove(IStoreObject o);
-
-    /// <summary>Removes all objects of one kind that are not in a complete list.</summary>
-    void Retain<T>(IReadOnlySet<string> ids)
-        where T : class, IStoreObject;
-}
+namespace Swarm.Client.Internal;
 
 /// <summary>
 /// Copies nodes, services and tasks from the managers to an <see cref="IClusterCopy"/>. If a watch ends, the copy keeps its state, and the
 /// follower tries again after a delay that doubles.
 /// </summary>
-internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, TimeSpan minDelay, TimeSpan maxDelay)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public abstract class ClusterFollower(SwarmClient client, TimeProvider time, TimeSpan minDelay, TimeSpan maxDelay)
 {
     /// <summary>The number of kinds of objects: nodes, services and tasks.</summary>
     public const int Kinds = 3;
 
+    /// <summary>Gets the client of the cluster.</summary>
     protected SwarmClient Client => client;
 
+    /// <summary>Gets the clock.</summary>
     protected TimeProvider Time => time;
 
     /// <summary>Follows the cluster. Completes after <paramref name="stop"/>.</summary>
@@ -38,6 +29,7 @@ internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, T
             FollowAsync(options => client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop)
         );
 
+    /// <summary>Creates the options for the next watch.</summary>
     protected virtual ObjectWatchOptions CreateOptions() => new();
 
     /// <summary>Changes the copy. The watches of the three kinds call the methods at the same time.</summary>

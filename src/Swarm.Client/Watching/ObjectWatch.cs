@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 
 namespace Swarm.Client;
 

@@ -2,7 +2,9 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Client;

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Core;
 
 // How long the certificates of nodes are valid.
@@ -8,5 +10,7 @@ public static partial class SwarmDefaults
     public static readonly TimeSpan NodeCertificateExpiry = TimeSpan.FromDays(90);
 
     /// <summary>The minimum validity period of a node certificate.</summary>
-    internal static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
 }

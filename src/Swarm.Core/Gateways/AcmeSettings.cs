@@ -1,19 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net.Mail;
 using System.Security.Cryptography;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The settings of the authority that issues the certificates of host names. They are labels of the cluster. Immutable.</summary>
 /// <param name="Url">The address of the authority's directory (RFC 8555, section 7.1.1).</param>
 /// <param name="Contact">The e-mail address of the account. Empty for none.</param>
 /// <param name="Root">The root certificates for TLS to the authority, in PEM. Empty for the roots of the operating system.</param>
-internal sealed record AcmeSettings(string Url, string Contact, string Root)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record AcmeSettings(string Url, string Contact, string Root)
 {
+    /// <summary>The label with the URL of the ACME directory.</summary>
     public const string UrlLabel = "swarm.acme.url";
-    public const string ContactLabel = "swarm.acme.contact";
-    public const string RootLabel = "swarm.acme.root";
+    internal const string ContactLabel = "swarm.acme.contact";
+    internal const string RootLabel = "swarm.acme.root";
+
+    /// <summary>The URL of the ACME directory of Let's Encrypt.</summary>
     public const string LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
 
     /// <summary>Reads the settings of a cluster.</summary>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -11,7 +13,9 @@ namespace Swarm.Core;
 public static class GatewayLabels
 {
     /// <summary>The first part of all labels. Other labels with this prefix are errors, so the gateway finds misspelled names.</summary>
-    internal const string Prefix = "swarm.gateway.";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Prefix = "swarm.gateway.";
 
     /// <summary>
     /// The host names, separated by commas, for example <c>shop.example,*.shop.example</c>. Default: all host names. An exact name has
@@ -72,10 +76,14 @@ public static class GatewayLabels
     internal const string OpenPort = Prefix + "open-port";
 
     /// <summary>The value of <see cref="Certificate"/> that switches HTTPS off.</summary>
-    internal const string NoCertificate = "none";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NoCertificate = "none";
 
     /// <summary>The label of a worker that may run a gateway. Only operators set the labels in the spec of a node.</summary>
-    internal const string NodeLabel = "swarm.gateway";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NodeLabel = "swarm.gateway";
 
     /// <summary>Finds a label of a service that is valid, but cannot have its effect. Thread-safe.</summary>
     /// <param name="spec">The spec of the service.</param>
@@ -91,5 +99,7 @@ public static class GatewayLabels
     }
 
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
-    internal static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
 }

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Defines the port through which gateways reach a container that does not publish its port. It is a port in host mode that only the tasks
 /// have. So the spec of the service stays as the user wrote it. Thread-safe.
 /// </summary>
-internal static class GatewayPort
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class GatewayPort
 {
     /// <summary>Gets the port in the container that the tasks of a spec need. 0 if they need none.</summary>
     public static uint Of(ServiceSpec? spec) => Find(spec?.Annotations, spec?.Task, spec?.Endpoint);
@@ -32,7 +34,7 @@ internal static class GatewayPort
             : endpoint;
 
     /// <summary>Checks whether a sticky service publishes its port through the routing mesh, and cannot have a port for the gateways.</summary>
-    public static bool IsStickyBehindMesh(ServiceSpec spec) =>
+    internal static bool IsStickyBehindMesh(ServiceSpec spec) =>
         spec.Task?.Container is null && FindStickyMeshPort(spec.Annotations, spec.Endpoint) is not null;
 
     private static uint Find(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads the state of host names and their certificates. The managers store one resource for each host name. Thread-safe.</summary>
-internal static class HostRecords
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class HostRecords
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.host";

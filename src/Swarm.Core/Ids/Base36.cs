@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Writes numbers in base 36, with the digits 0–9 and a–z.</summary>
-internal static class Base36
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class Base36
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -14,7 +16,9 @@ public static class SwarmId
     public const int Length = 25;
 
     /// <summary>The number of random bytes for an id.</summary>
-    internal const int RandomBytes = 17;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int RandomBytes = 17;
 
     /// <summary>The number of characters at the end of an id that can contain an ascending number.</summary>
     internal const int OrderLength = 8;

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -21,16 +23,24 @@ public static class JobRuns
     /// The label of the tasks with the slot 0 of a replicated job. Without this label, the slot 0 means that a task has no number, because it
     /// belongs to a global service.
     /// </summary>
-    internal const string FirstSlotLabel = "swarm.ext.v1.first-slot";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string FirstSlotLabel = "swarm.ext.v1.first-slot";
 
     /// <summary>The label of a job that a program has added with <c>AddJob</c>. Nodes can request its runs. A change starts no run.</summary>
-    internal const string OnRequestLabel = "swarm.ext.v1.job-on-request";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string OnRequestLabel = "swarm.ext.v1.job-on-request";
 
     /// <summary>The label of the tasks of such a job with their number. Each new task of the job has a higher number.</summary>
-    internal const string NumberLabel = "swarm.ext.v1.job-number";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NumberLabel = "swarm.ext.v1.job-number";
 
     /// <summary>The label of the tasks of a requested run with its argument.</summary>
-    internal const string ArgumentLabel = "swarm.ext.v1.job-argument";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string ArgumentLabel = "swarm.ext.v1.job-argument";
 
     /// <summary>The maximum number of runs to keep.</summary>
     public const int MaxHistory = 1_000;
@@ -51,11 +61,15 @@ public static class JobRuns
         spec?.ModeCase is ServiceSpec.ModeOneofCase.ReplicatedJob or ServiceSpec.ModeOneofCase.GlobalJob;
 
     /// <summary>Gets whether a spec describes a job with the label <see cref="OnRequestLabel"/>.</summary>
-    internal static bool StartsOnRequest(ServiceSpec? spec) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool StartsOnRequest(ServiceSpec? spec) =>
         spec?.ReplicatedJob is not null && LabelValues.Find(spec.Annotations, OnRequestLabel) is not null;
 
     /// <summary>Gets whether the creation and each change of a job start a run. Other jobs wait for their schedule or for a request.</summary>
-    internal static bool StartsOnChange(ServiceSpec spec) => !JobSchedule.Has(spec) && !StartsOnRequest(spec);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool StartsOnChange(ServiceSpec spec) => !JobSchedule.Has(spec) && !StartsOnRequest(spec);
 
     /// <summary>Gets the number of the current run of a job.</summary>
     /// <param name="service">The service.</param>
@@ -78,7 +92,9 @@ public static class JobRuns
     /// <summary>Gets whether a task has the slot 0 of a replicated job. The tasks of global services also have the slot 0.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
-    internal static bool HasFirstSlot(this ClusterTask task) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool HasFirstSlot(this ClusterTask task) =>
         task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
 
     /// <summary>
@@ -101,7 +117,9 @@ public static class JobRuns
     /// </summary>
     /// <param name="service">The job.</param>
     /// <returns>True until the job starts its next run.</returns>
-    internal static bool HasCompletedBeforeBackup(Service service)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool HasCompletedBeforeBackup(Service service)
     {
         // The first run has the number 0. So a job that waits for a later run has completed one.
         return !HasStarted(service) && service.GetRun() > 0;
@@ -110,13 +128,17 @@ public static class JobRuns
     /// <summary>Creates the status of a job that has not started a run.</summary>
     /// <param name="run">The number of its next run. It is only larger than 0 if the previous run is complete.</param>
     /// <returns>The status.</returns>
-    internal static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new ObjectVersion { Index = run } };
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new ObjectVersion { Index = run } };
 
     /// <summary>Starts the next run of a job.</summary>
     /// <param name="service">The job.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The new status of the job. The caller must write it.</returns>
-    internal static JobStatus StartNext(Service service, Timestamp now)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static JobStatus StartNext(Service service, Timestamp now)
     {
         JobStatus status = CreateWaiting(HasStarted(service) ? service.GetRun() + 1 : service.GetRun());
         status.LastExecution = now;
@@ -126,7 +148,9 @@ public static class JobRuns
     /// <summary>Gets the number of runs whose tasks are kept.</summary>
     /// <param name="annotations">The annotations of the job, or null.</param>
     /// <returns>The number, including the current run. Null if the job has no valid label.</returns>
-    internal static int? GetHistory(Annotations? annotations)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static int? GetHistory(Annotations? annotations)
     {
         int? runs = LabelValues.Find(annotations, HistoryLabel) is { } text ? LabelValues.ParseNumber(text, MaxHistory) : null;
         return runs > 0 ? runs : null;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Cronos;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -83,7 +85,9 @@ public sealed class JobSchedule
     }
 
     /// <summary>Gets whether a job has a schedule, even if this machine cannot read it.</summary>
-    internal static bool Has(ServiceSpec? spec) => JobRuns.IsJob(spec) && LabelValues.Find(spec!.Annotations, ExpressionLabel) is not null;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool Has(ServiceSpec? spec) => JobRuns.IsJob(spec) && LabelValues.Find(spec!.Annotations, ExpressionLabel) is not null;
 
     /// <summary>Gets the expression and the time zone of a job in words, even if this machine does not know the time zone.</summary>
     /// <param name="spec">The spec of the service, or null.</param>
@@ -116,7 +120,9 @@ public sealed class JobSchedule
     }
 
     /// <summary>Gets the spec that a deployment writes: it keeps a pause, unless it sets the label itself.</summary>
-    internal static ServiceSpec KeepPause(ServiceSpec requested, ServiceSpec? stored)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static ServiceSpec KeepPause(ServiceSpec requested, ServiceSpec? stored)
     {
         if (!IsPaused(stored?.Annotations) || !Has(requested) || requested.Annotations.Labels.ContainsKey(PausedLabel))
         {
@@ -226,7 +232,9 @@ public sealed class JobSchedule
     /// <param name="schedule">The schedule.</param>
     /// <param name="error">Why the labels are not valid.</param>
     /// <param name="zone">The time zone to use instead of the one in the labels.</param>
-    internal static bool TryRead(
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool TryRead(
         Annotations annotations,
         [NotNullWhen(true)] out JobSchedule? schedule,
         [NotNullWhen(false)] out string? error,

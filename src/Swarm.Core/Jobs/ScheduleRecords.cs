@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -12,10 +13,14 @@ namespace Swarm.Core;
 public static class ScheduleRecords
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
-    internal const string Kind = "swarm.ext.v1.schedule";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Kind = "swarm.ext.v1.schedule";
 
     /// <summary>The number of missed times from which they are no longer counted.</summary>
-    internal const int MaxCount = 10_000;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MaxCount = 10_000;
 
     /// <summary>Describes an entry of the history in words.</summary>
     /// <param name="entry">The entry.</param>
@@ -40,14 +45,20 @@ public static class ScheduleRecords
     }
 
     /// <summary>Gets the name of the resource of a job.</summary>
-    internal static string GetName(string jobId) => $"{Kind}.{jobId}";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetName(string jobId) => $"{Kind}.{jobId}";
 
     /// <summary>Gets the id of the job to which a resource belongs. Null if the resource has another kind.</summary>
-    internal static string? GetJobId(Resource resource) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string? GetJobId(Resource resource) =>
         resource.Kind == Kind && resource.Annotations?.Name.Split('.') is [.., var job] ? job : null;
 
     /// <summary>Gets the content of a resource. It is empty if the resource is null or not valid.</summary>
-    internal static ScheduleStatus Read(Resource? resource)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static ScheduleStatus Read(Resource? resource)
     {
         try
         {
@@ -60,6 +71,8 @@ public static class ScheduleRecords
     }
 
     /// <summary>Formats a planned time.</summary>
-    internal static string Format(Timestamp? time) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Format(Timestamp? time) =>
         time.ToTime()?.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture) ?? "an unknown time";
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
 namespace Swarm.Core;
@@ -13,5 +14,7 @@ public static class LogTail
     public static long Last(long lines) => lines < 0 ? 0 : -lines - 1;
 
     /// <summary>Gets the number of last lines that a value selects. Null for all lines.</summary>
-    internal static int? GetLines(long tail) => tail >= 0 ? null : (int)Math.Min(int.MaxValue, -(tail + 1));
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static int? GetLines(long tail) => tail >= 0 ? null : (int)Math.Min(int.MaxValue, -(tail + 1));
 }

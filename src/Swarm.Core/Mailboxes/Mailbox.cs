@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Core;
 
 /// <summary>Runs the posted work one item at a time, in the order of posting.</summary>

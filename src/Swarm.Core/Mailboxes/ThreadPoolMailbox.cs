@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma warning disable RS0030 // This is the I/O adapter between mailboxes and the thread pool.
 using System.Collections.Concurrent;
+using System.ComponentModel;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>A mailbox that uses a thread of the thread pool only while it has work.</summary>
-internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 {
     // After this number of work items, a busy mailbox releases its thread, so that other mailboxes can run.
     private const int MaxItemsPerRun = 256;
@@ -20,10 +22,13 @@ internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
         Time = time;
     }
 
+    /// <inheritdoc/>
     public override string Name { get; }
 
+    /// <inheritdoc/>
     public override TimeProvider Time { get; }
 
+    /// <inheritdoc/>
     public override void Post(SendOrPostCallback d, object? state)
     {
         ArgumentNullException.ThrowIfNull(d);

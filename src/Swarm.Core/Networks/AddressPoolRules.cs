@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -14,7 +16,9 @@ public static class AddressPoolRules
     public const int DefaultSubnetSize = 24;
 
     /// <summary>The longest prefix of IPv4 subnets. Such a subnet has 8 addresses, and some of them are not for tasks.</summary>
-    internal const int MaxSubnetSize = 29;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MaxSubnetSize = 29;
 
     /// <summary>The maximum number of pools.</summary>
     internal const int MaxPools = 64;
@@ -32,7 +36,9 @@ public static class AddressPoolRules
     /// <summary>Gets whether the subnet of a new network only requests a size. Then the network gets a free subnet of this size.</summary>
     /// <param name="subnet">The requested subnet.</param>
     /// <returns>True if the subnet starts with the address 0, for example <c>0.0.0.0/26</c>.</returns>
-    internal static bool IsSizeOnly(IPNetwork subnet) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsSizeOnly(IPNetwork subnet) =>
         subnet.BaseAddress.Equals(IPAddress.Any) || subnet.BaseAddress.Equals(IPAddress.IPv6Any);
 
     /// <summary>Gets whether the machines can route all addresses of a range.</summary>
@@ -46,7 +52,9 @@ public static class AddressPoolRules
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: a pool is not an IPv4 range, is too small, or overlaps with another pool.
     /// </exception>
-    internal static void Validate(IReadOnlyList<string> pools, int subnetSize)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void Validate(IReadOnlyList<string> pools, int subnetSize)
     {
         Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");
         Require(

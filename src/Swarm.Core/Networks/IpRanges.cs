@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Compares ranges of IP addresses. Thread-safe.</summary>
-internal static class IpRanges
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class IpRanges
 {
     /// <summary>Gets whether two ranges have common addresses.</summary>
     /// <param name="first">A range.</param>

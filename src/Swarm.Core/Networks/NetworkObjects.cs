@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using Swarm.Api;
@@ -13,28 +14,42 @@ public static class NetworkObjects
     public const string Overlay = "overlay";
 
     /// <summary>The driver of the predefined network <c>host</c>: tasks use the network of their node.</summary>
-    internal const string Host = "host";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Host = "host";
 
     /// <summary>The driver of the predefined network <c>bridge</c>: tasks use the default network of their node's engine.</summary>
-    internal const string Bridge = "bridge";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Bridge = "bridge";
 
     /// <summary>The name of the network for published ports.</summary>
-    internal const string Ingress = "ingress";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Ingress = "ingress";
 
     /// <summary>The label of the networks <c>host</c> and <c>bridge</c>. Its value is <c>true</c>.</summary>
-    internal const string PredefinedLabel = "com.docker.swarm.predefined";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string PredefinedLabel = "com.docker.swarm.predefined";
 
     /// <summary>
     /// The label of a network in a Docker Engine through which containers join a network of the cluster. Its value is the id of the network
     /// of the cluster.
     /// </summary>
-    internal const string EngineNetworkLabel = "swarm.ext.v1.network.id";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string EngineNetworkLabel = "swarm.ext.v1.network.id";
 
     /// <summary>The driver option with the VXLAN numbers of an allocated network, separated by commas: one for each IPv4 range.</summary>
-    internal const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
 
     /// <summary>The highest VXLAN number. The number has 24 bits, and 0 is not valid.</summary>
-    internal const uint MaxVxlanId = (1 << 24) - 1;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const uint MaxVxlanId = (1 << 24) - 1;
 
     /// <summary>
     /// The address driver of networks whose addresses the managers select. Managers accept no other driver. The address driver of a Docker
@@ -43,13 +58,19 @@ public static class NetworkObjects
     public const string DefaultAddressDriver = "default";
 
     /// <summary>The driver option with the MTU in bytes.</summary>
-    internal const string MtuOption = "com.docker.network.driver.mtu";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string MtuOption = "com.docker.network.driver.mtu";
 
     /// <summary>The driver option that encrypts traffic between nodes. Docker only checks whether it exists.</summary>
-    internal const string EncryptedOption = "encrypted";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string EncryptedOption = "encrypted";
 
     /// <summary>The driver option for direct server return. Docker only checks whether it exists.</summary>
-    internal const string DirectReturnOption = "dsr";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string DirectReturnOption = "dsr";
 
     /// <summary>Gets the name of the driver.</summary>
     /// <param name="network">The network.</param>
@@ -79,13 +100,17 @@ public static class NetworkObjects
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
     /// <param name="network">The network.</param>
     /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
-    internal static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
     /// <summary>Gets whether two services cannot publish these ports at the same time.</summary>
     /// <param name="port">The port of one service. A published port of 0 has no conflicts.</param>
     /// <param name="other">The port of the other service.</param>
     /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
-    internal static bool ConflictsWith(this PortConfig port, PortConfig other) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool ConflictsWith(this PortConfig port, PortConfig other) =>
         port.PublishedPort != 0
         && port.PublishedPort == other.PublishedPort
         && port.Protocol == other.Protocol
@@ -105,7 +130,9 @@ public static class NetworkObjects
     /// <summary>Gets the address ranges that were allocated.</summary>
     /// <param name="network">The network.</param>
     /// <returns>The ranges, in the order of the object. Empty if the network is not allocated.</returns>
-    internal static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
     {
         return
         [
@@ -120,7 +147,9 @@ public static class NetworkObjects
     /// <param name="network">The network.</param>
     /// <param name="name">The name of the option.</param>
     /// <returns>The value. Null if the network does not have the option.</returns>
-    internal static string? GetOption(this Network network, string name) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string? GetOption(this Network network, string name) =>
         network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested) ? requested
         : network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated) ? allocated
         : null;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Defines how a node reports that a port which is published on all nodes does not work there, for example because another program uses
@@ -13,10 +14,11 @@ namespace Swarm.Core;
 /// The description of the node has an engine label for each such port, because all managers keep these labels. The node removes the label
 /// when the port works.
 /// </remarks>
-internal static class UnpublishedPorts
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class UnpublishedPorts
 {
     /// <summary>The first part of the labels. The published port and the protocol follow, for example <c>8080-tcp</c>.</summary>
-    public const string LabelPrefix = "swarm.ext.v1.unpublished.";
+    internal const string LabelPrefix = "swarm.ext.v1.unpublished.";
 
     /// <summary>The value of the label if the node does not have the address on which the port is published.</summary>
     public const string NoAddress = "no address";

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Recognizes Docker Engines that are workers themselves (swarm mode). They do not receive the content of networks from managers: they send
 /// it to each other with a gossip protocol. Nodes of this project can take part in this protocol. Thread-safe.
 /// </summary>
-internal static class DockerWorkers
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class DockerWorkers
 {
     /// <summary>The TCP and UDP port of the gossip protocol. Docker Engines cannot use another port.</summary>
     public const ushort GossipPort = 7946;

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Keeps the last description of a node until each part of the node has described itself. Otherwise a node that starts while its container
 /// engine does not respond would seem to have no processors and no memory, and would lose its tasks. Thread-safe.
 /// </summary>
-internal static class LastDescription
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class LastDescription
 {
     /// <summary>Gets whether the resources, the engine labels and the plugins of a node are known.</summary>
     /// <param name="description">The description, or null.</param>

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Reads and creates the list of network drivers that each node reports. A node can run the tasks of a network only if it lists the driver
 /// of the network. Thread-safe.
 /// </summary>
-internal static class NetworkDrivers
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class NetworkDrivers
 {
     /// <summary>The type of the plugins with which nodes list their network drivers. Docker Engines use the same type.</summary>
     public const string PluginType = "Network";
@@ -45,5 +47,6 @@ internal static class NetworkDrivers
         return false;
     }
 
+    /// <summary>Creates the entry for a driver in the description of a node.</summary>
     public static PluginDescription Describe(string driver) => new() { Type = PluginType, Name = driver };
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -15,7 +16,9 @@ namespace Swarm.Core;
 public static class NodeHostnames
 {
     /// <summary>The engine label of a node whose host name belongs to another node. It starts with the id of the other node.</summary>
-    internal const string OwnerLabel = "swarm.ext.v1.hostname-owner";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string OwnerLabel = "swarm.ext.v1.hostname-owner";
 
     /// <summary>The node label with which an operator confirms a host name. Its value is the host name.</summary>
     internal const string ConfirmedLabel = "swarm.ext.v1.hostname";
@@ -23,12 +26,16 @@ public static class NodeHostnames
     /// <summary>Gets the host name that placement constraints use.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
-    internal static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
 
     /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
-    internal static string GetHostnameProblem(this Node node) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetHostnameProblem(this Node node) =>
         GetOwner(node) is { Length: > 0 } owner
             ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "
                 + "remove that node. Otherwise, rename this machine, or confirm the name with "

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Finds two programs that run with the identity of one node, for example on machines from the same disk image.</summary>
 /// <remarks>
@@ -10,13 +11,14 @@ namespace Swarm.Core;
 /// older instance takes the session back, both are running. Then the managers reject the newer one as a copy. A new instance
 /// that the volume plugins know as another machine is rejected at once: the managers would attach the volumes of the node to the wrong machine.
 /// </remarks>
-internal static class NodeInstances
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class NodeInstances
 {
     /// <summary>The engine label with the instance that has the session.</summary>
     public const string Label = "swarm.ext.v1.instance";
 
     /// <summary>The engine label with the instances that may still run, oldest first. The managers write it if there are several.</summary>
-    public const string OrderLabel = "swarm.ext.v1.instances";
+    internal const string OrderLabel = "swarm.ext.v1.instances";
 
     /// <summary>The error for a copy.</summary>
     public const string CopyMessage =

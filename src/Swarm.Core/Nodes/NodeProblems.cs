@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -13,10 +15,14 @@ namespace Swarm.Core;
 public static class NodeProblems
 {
     /// <summary>The engine label with the reason why the node cannot run new tasks now.</summary>
-    internal const string Label = "swarm.ext.v1.problem";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Label = "swarm.ext.v1.problem";
 
     /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
-    internal const string WaitingPrefix = "waiting: ";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string WaitingPrefix = "waiting: ";
 
     /// <summary>Gets what does not work on a node.</summary>
     /// <param name="node">The node.</param>

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Defines how the cluster state shows that a node is shutting down or restarting, or that its program has ended.</summary>
 /// <remarks>
 /// The node has the state DISCONNECTED and a special status message. So it gets no new tasks. The API has no other field that all readers
 /// of the state keep.
 /// </remarks>
-internal static class NodeShutdown
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class NodeShutdown
 {
     /// <summary>The manager feature that accepts shutdown announcements (<c>swarm.ext.v1.Departure</c>).</summary>
     public const string Feature = "departure";

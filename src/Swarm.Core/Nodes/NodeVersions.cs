@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Reflection;
 using Swarm.Api.Objects;
 
@@ -8,10 +9,14 @@ namespace Swarm.Core;
 public static class NodeVersions
 {
     /// <summary>The engine label with the version. All managers keep these labels.</summary>
-    internal const string Label = "swarm.ext.v1.node-version";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Label = "swarm.ext.v1.node-version";
 
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
-    internal static string Current { get; } =
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Current { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 
     /// <summary>Gets the version of the software of a node.</summary>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Core;
 
 // How often nodes report, and when they count as down.
@@ -8,5 +10,7 @@ public static partial class SwarmDefaults
     public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The number of missed heartbeats after which a node counts as down.</summary>
-    internal const int HeartbeatGraceMultiplier = 3;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int HeartbeatGraceMultiplier = 3;
 }

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The parts of a placement constraint: KEY==VALUE or KEY!=VALUE. Immutable.</summary>
 /// <param name="Key">The key, as written by the user.</param>
 /// <param name="IsEqual">True for <c>==</c>. False for <c>!=</c>.</param>
 /// <param name="Value">The value, as written by the user.</param>
-internal sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
 {
     private const string ValuePunctuation = ":-_.*()?+[]\\^$|/";
 
@@ -44,6 +46,7 @@ internal sealed record PlacementConstraint(string Key, bool IsEqual, string Valu
         return true;
     }
 
+    /// <inheritdoc/>
     public override string ToString() => Key + (IsEqual ? "==" : "!=") + Value;
 
     private static int OperatorAt(string text)

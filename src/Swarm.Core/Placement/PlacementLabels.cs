@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -48,12 +50,16 @@ public static class PlacementLabels
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
     /// <param name="task">The task.</param>
     /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
-    internal static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
     /// <summary>Gets the priority of the service of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
-    internal static int GetPriority(ClusterTask task) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static int GetPriority(ClusterTask task) =>
         LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;
 
     private static int? ReadPriority(string text) =>

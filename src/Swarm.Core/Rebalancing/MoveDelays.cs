@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Decides how long a node or a lease waits before it takes part in an automatic move. Each move doubles the next delay. So work does not
 /// follow a node that fails again and again. Deterministic. Not thread-safe.
 /// </summary>
-internal sealed class MoveDelays
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MoveDelays
 {
     /// <summary>The delay without earlier moves.</summary>
     public static readonly TimeSpan First = TimeSpan.FromSeconds(10);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -12,7 +14,9 @@ public static class RebalanceLabels
     /// The label of a service that decides whether its tasks may move: <see cref="Never"/> or <see cref="Always"/>. Without the label, they
     /// move only if they use no files of their nodes.
     /// </summary>
-    internal const string Service = "swarm.ext.v1.rebalance";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Service = "swarm.ext.v1.rebalance";
 
     /// <summary>The tasks never move. Use it if two tasks of a slot must not run at the same time.</summary>
     public const string Never = "never";
@@ -21,25 +25,35 @@ public static class RebalanceLabels
     public const string Always = "always";
 
     /// <summary>The label of a task that replaces a running task on another node. Its value is the id of the other task.</summary>
-    internal const string Replaces = "swarm.ext.v1.replaces";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Replaces = "swarm.ext.v1.replaces";
 
     /// <summary>The engine label of a node whose work does not move by itself. Its value is <see cref="Never"/>.</summary>
-    internal const string Engine = "swarm.ext.v1.rebalance";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Engine = "swarm.ext.v1.rebalance";
 
     /// <summary>Gets whether work can move to and from a node without a request.</summary>
-    internal static bool AllowsAutomaticMoves(Api.Objects.Node node) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool AllowsAutomaticMoves(Api.Objects.Node node) =>
         (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
         && node.Description?.Engine?.Labels.ContainsKey(Engine) != true;
 
     /// <summary>Gets the value of the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>
-    internal static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
 
     /// <summary>Gets the id of the running task that a task replaces.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The id. Empty for an ordinary task.</returns>
-    internal static string GetReplaced(ClusterTask task) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetReplaced(ClusterTask task) =>
         task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
 
     /// <summary>Validates the label of a service.</summary>

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Remembers the number of replicas and the settings of scaling that the last deployment of a stack or a program requested. A deployment that
@@ -14,10 +15,11 @@ namespace Swarm.Core;
 /// A service gets <see cref="Label"/> with its first range, so other services do not change. A client that reads, changes and writes a spec
 /// sends the label back. A spec from a file or a program does not have it.
 /// </remarks>
-internal static class DeployedReplicas
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class DeployedReplicas
 {
     /// <summary>The label that identifies the last request. If this request is not known, it has all candidates, separated by spaces.</summary>
-    public const string Label = "swarm.ext.v1.deployed-replicas";
+    internal const string Label = "swarm.ext.v1.deployed-replicas";
 
     /// <summary>The label of a service that a program has declared.</summary>
     public const string DeclarationLabel = "swarm.ext.v1.declaration";

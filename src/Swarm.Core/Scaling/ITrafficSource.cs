@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api.Ext;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// A part of a node that sends clients to tasks: the balancer of the networks, or a gateway. The agent adds the numbers of all sources, and
 /// reports them. It uses the networks of the node if they implement this interface, and all implementations in the host's services.
 /// </summary>
-internal interface ITrafficSource
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface ITrafficSource
 {
     /// <summary>Sets what the source calls when a client begins to wait. The last call replaces earlier calls.</summary>
     /// <param name="onClientWaiting">Causes a measurement and a report at once. Returns immediately. Any thread can call it, also often.</param>
@@ -26,13 +28,4 @@ internal interface ITrafficSource
         IReadOnlyList<ScaledService> services,
         CancellationToken cancellationToken
     );
-}
-
-/// <summary>A source cannot count its clients. The clients that wait still start their services.</summary>
-/// <param name="waiting">The ids of the services for which a client waits.</param>
-/// <param name="cause">The reason why the numbers are not known.</param>
-internal sealed class UncountedClientsException(IReadOnlyCollection<string> waiting, Exception cause) : IOException(cause.Message, cause)
-{
-    /// <summary>Gets the ids of the services for which a client waits.</summary>
-    public IReadOnlyCollection<string> Waiting => waiting;
 }

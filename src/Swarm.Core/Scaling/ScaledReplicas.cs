@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Separates what a user requests from the number of replicas that scaling chose. Pure functions.</summary>
 /// <remarks>
@@ -10,10 +11,11 @@ namespace Swarm.Core;
 /// that reads, changes and writes a spec sends this label back. If the numbers then differ, a person has entered a number. A spec from a file
 /// or a program does not have the label. Its range applies, and its number is only the start of a new service.
 /// </remarks>
-internal static class ScaledReplicas
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ScaledReplicas
 {
     /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
-    public const string RangeLabel = "swarm.scale.replicas";
+    internal const string RangeLabel = "swarm.scale.replicas";
 
     /// <summary>The label in which the managers repeat the number that scaling chose.</summary>
     public const string ChosenLabel = "swarm.ext.v1.scaled-to";
@@ -21,7 +23,7 @@ internal static class ScaledReplicas
     private const int MaxReplicas = 1_000_000;
 
     /// <summary>Parses the numbers of a range. Null if the text has another form. The minimum can be above the maximum.</summary>
-    public static (int Min, int Max)? ParseRange(string? text) =>
+    internal static (int Min, int Max)? ParseRange(string? text) =>
         text?.Split("..") is [var first, var second]
         && LabelValues.ParseNumber(first, MaxReplicas) is { } min
         && LabelValues.ParseNumber(second, MaxReplicas) is { } max
@@ -63,7 +65,7 @@ internal static class ScaledReplicas
     }
 
     /// <summary>Gets a spec without the number that scaling chose: it has the minimum instead. So a decision does not change the result.</summary>
-    public static ServiceSpec? WithoutChosen(ServiceSpec? spec)
+    internal static ServiceSpec? WithoutChosen(ServiceSpec? spec)
     {
         if (FindRange(spec) is not { } range)
         {

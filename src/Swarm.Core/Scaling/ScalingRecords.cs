@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads what scaling has done. The managers store one resource for each service that has scaled or had a problem. Thread-safe.</summary>
-internal static class ScalingRecords
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ScalingRecords
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.scaling";

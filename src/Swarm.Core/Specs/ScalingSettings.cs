@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Specs;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>The settings of a service that scales by itself. They are labels of the service. Immutable.</summary>
 /// <param name="Min">The minimum number of replicas.</param>
@@ -11,19 +11,20 @@ namespace Swarm.Core;
 /// <param name="Targets">What the service scales on. At least one.</param>
 /// <param name="Window">The stabilisation window: the service keeps the highest number that it needed in this time.</param>
 /// <param name="MetricsPage">The address of the page with the metrics. Empty if the host programs supply them.</param>
-internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsPage)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsPage)
 {
     /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
-    public const string ReplicasLabel = ScaledReplicas.RangeLabel;
+    internal const string ReplicasLabel = ScaledReplicas.RangeLabel;
 
     /// <summary>The label with the targets, such as "cpu=70%,connections=100,metric=queue:50". Default: "cpu=80%".</summary>
     public const string OnLabel = "swarm.scale.on";
 
     /// <summary>The label with the stabilisation window, such as "30s". Default: 5 minutes.</summary>
-    public const string WindowLabel = "swarm.scale.window";
+    internal const string WindowLabel = "swarm.scale.window";
 
     /// <summary>The label with the address of a page in Prometheus's format.</summary>
-    public const string PageLabel = "swarm.scale.metrics-page";
+    internal const string PageLabel = "swarm.scale.metrics-page";
 
     private const int MaxTargets = 8;
     private const string LabelPrefix = "swarm.scale.";
@@ -59,7 +60,7 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     /// <summary>Gets and validates the settings of a service.</summary>
     /// <returns>The settings. Null if the service does not scale.</returns>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message says what to use.</exception>
-    public static ScalingSettings? Parse(ServiceSpec spec)
+    internal static ScalingSettings? Parse(ServiceSpec spec)
     {
         IReadOnlyList<ScalingTarget> targets = ParseTargets(LabelValues.Find(spec.Annotations, OnLabel) ?? "cpu=80%");
         string time = LabelValues.Find(spec.Annotations, WindowLabel) ?? "5m";
@@ -178,73 +179,5 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
             $"the targets \"{text}\" name a source twice: keep one of them"
         );
         return targets;
-    }
-}
-
-/// <summary>The value that each task of a service should have on average.</summary>
-/// <param name="Source">"cpu", "memory", "connections", or "metric=" and a name.</param>
-/// <param name="Value">The target: percent, bytes, connections, or the unit of the metric. Greater than 0.</param>
-/// <param name="IsPercent">Whether the value is a share of the reservation, else of the limit, else of one core.</param>
-internal sealed record ScalingTarget(string Source, double Value, bool IsPercent)
-{
-    public const string Cpu = "cpu";
-    public const string Memory = "memory";
-    public const string Connections = "connections";
-    public const string MetricPrefix = "metric=";
-
-    /// <summary>Gets the name of the metric. Null for the other sources.</summary>
-    public string? Metric => Source.StartsWith(MetricPrefix, StringComparison.Ordinal) ? Source[MetricPrefix.Length..] : null;
-
-    /// <summary>Parses a target such as "cpu=70%".</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a valid target.</exception>
-    public static ScalingTarget Parse(string text)
-    {
-        // The names of Prometheus's metrics can contain colons.
-        bool isMetric = text.StartsWith(MetricPrefix, StringComparison.Ordinal);
-        int end = isMetric ? text.LastIndexOf(':') : text.IndexOf('=', StringComparison.Ordinal);
-        (string source, string number) = end < 0 ? ("", "") : (text[..end], text[(end + 1)..]);
-        bool isPercent = number.EndsWith('%');
-        double? value = (source, isPercent) switch
-        {
-            (Cpu or Memory, true) => ParseNumber(number[..^1]),
-            (Memory, false) => ParseBytes(number),
-            (Connections, false) => ParseNumber(number),
-            (_, false) when isMetric && end > 0 && IsMetric(source[MetricPrefix.Length..]) => ParseNumber(number),
-            _ => null,
-        };
-        LabelValues.Require(
-            value is not null,
-            $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50"
-        );
-        LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use the value above 0 that each task should have");
-        return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
-    }
-
-    // A name, or a name with labels: jobs{queue="mail",host="a"}
-    private static bool IsMetric(string text) =>
-        text.Split('{') is [var name, [.. var labels, '}']]
-            ? IsName(name)
-                && labels.Length <= 500
-                && labels.Split(',').All(static l => l.Split('"') is [[.. var key, '='], [_, ..], ""] && IsName(key))
-            : IsName(text);
-
-    private static bool IsName(string name) =>
-        name.Length is > 0 and <= 200 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or ':' or '.' or '-');
-
-    private static double? ParseNumber(string text) =>
-        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value) && double.IsFinite(value)
-            ? value
-            : null;
-
-    private static double? ParseBytes(string text)
-    {
-        try
-        {
-            return SpecText.ParseBytes(text);
-        }
-        catch (SwarmException)
-        {
-            return null;
-        }
     }
 }

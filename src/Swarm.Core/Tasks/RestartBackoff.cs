@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -27,13 +29,17 @@ public static class RestartBackoff
     public const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
 
     /// <summary>The label of a task with the number of restarts in a row before it. The first task of a slot does not have it.</summary>
-    internal const string RestartsLabel = "swarm.ext.v1.restarts";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string RestartsLabel = "swarm.ext.v1.restarts";
 
     /// <summary>The number of restarts in a row from which a task is in a crash loop.</summary>
     internal const int CrashLoopRestarts = 3;
 
     /// <summary>The time that a task must run to end the row of restarts: 10 minutes.</summary>
-    internal static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
     /// <summary>The longest maximum delay: 1 day.</summary>
     public static readonly TimeSpan LongestMaxDelay = TimeSpan.FromDays(1);
@@ -130,7 +136,9 @@ public static class RestartBackoff
     /// <summary>Creates the value of the label <see cref="RestartsLabel"/>.</summary>
     /// <param name="restarts">The number of restarts in a row.</param>
     /// <returns>The number as text.</returns>
-    internal static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
     // FNV-1a. The hash codes of .NET are different in each process.
     private static ulong Hash(string id)

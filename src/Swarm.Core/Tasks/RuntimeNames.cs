@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
 namespace Swarm.Core;
@@ -7,7 +8,9 @@ namespace Swarm.Core;
 public static class RuntimeNames
 {
     /// <summary>The type of the plugins with which nodes list their runtimes. The name of the plugin is the name of the runtime.</summary>
-    internal const string PluginType = "Runtime";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string PluginType = "Runtime";
 
     /// <summary>The runtime of container tasks. A container task is not a generic task, so it has no kind.</summary>
     public const string Docker = "docker";
@@ -19,10 +22,12 @@ public static class RuntimeNames
     public const string InProcess = "inproc";
 
     /// <summary>
-    /// The runtime that checks the networks of a node. The arguments of its work are the texts of <see cref="Swarm.Core.NetworkCheck"/>
+    /// The runtime that checks the networks of a node. The arguments of its work are the texts of <see cref="NetworkCheck"/>
     /// objects.
     /// </summary>
-    internal const string NetworkCheck = "network-check";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NetworkCheck = "network-check";
 
     /// <summary>Gets the runtime that a task needs.</summary>
     /// <param name="spec">The spec of the task, or null.</param>
@@ -38,7 +43,9 @@ public static class RuntimeNames
     /// <summary>Gets the name of a runtime in the filters of services and tasks.</summary>
     /// <param name="spec">The spec of the tasks, or null.</param>
     /// <returns>"container", "attachment", or the kind of a generic task in lower case. Empty if there is no runtime.</returns>
-    internal static string GetFilterName(TaskSpec? spec) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetFilterName(TaskSpec? spec) =>
         spec?.RuntimeCase switch
         {
             TaskSpec.RuntimeOneofCase.Container => "container",

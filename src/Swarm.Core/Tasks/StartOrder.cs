@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -21,7 +23,9 @@ public static class StartOrder
     public const string Label = "swarm.ext.v1.start-after";
 
     /// <summary>Follows the name of a service that must have completed, for example <c>migration:completed</c>.</summary>
-    internal const string CompletionSuffix = ":completed";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string CompletionSuffix = ":completed";
 
     /// <summary>The maximum number of names.</summary>
     internal const int MaxServices = 20;
@@ -36,7 +40,9 @@ public static class StartOrder
     /// <param name="annotations">The annotations of a service, or null.</param>
     /// <param name="service">A name from <see cref="GetServices"/>.</param>
     /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
-    internal static bool MustComplete(Annotations? annotations, string service) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool MustComplete(Annotations? annotations, string service) =>
         LabelValues.Find(annotations, Label) is { } text
         && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 
@@ -64,7 +70,9 @@ public static class StartOrder
     /// <summary>Creates the value of the label.</summary>
     /// <param name="services">The names of the services.</param>
     /// <returns>The names, separated by commas.</returns>
-    internal static string Format(IEnumerable<string> services) => string.Join(',', services);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Format(IEnumerable<string> services) => string.Join(',', services);
 
     private static string GetName(string entry) =>
         entry.EndsWith(CompletionSuffix, StringComparison.Ordinal) ? entry[..^CompletionSuffix.Length] : entry;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -15,7 +17,9 @@ namespace Swarm.Core;
 public static class StopDelay
 {
     /// <summary>The name of the label. Its value is a number of seconds from 0 to 300, for example <c>2</c> or <c>0.5</c>.</summary>
-    internal const string Label = "swarm.ext.v1.stop-delay";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string Label = "swarm.ext.v1.stop-delay";
 
     /// <summary>The maximum: 5 minutes.</summary>
     public static readonly TimeSpan Max = TimeSpan.FromMinutes(5);
@@ -23,7 +27,9 @@ public static class StopDelay
     /// <summary>Gets the delay of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
-    internal static TimeSpan Get(ClusterTask task) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static TimeSpan Get(ClusterTask task) =>
         Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
 
     /// <summary>Validates the label of a service.</summary>
@@ -44,7 +50,9 @@ public static class StopDelay
     /// <param name="delay">The delay, from zero to <see cref="Max"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    internal static string Format(TimeSpan delay)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Format(TimeSpan delay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, Max);

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Marks a task that continues to run until the node of its replacement has pulled the new image. Managers that do not know the label keep
 /// it, and stop the task without this delay.
 /// </summary>
-internal static class TaskReplacement
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class TaskReplacement
 {
     /// <summary>The name of the label. Its value is empty.</summary>
-    public const string Label = "swarm.ext.v1.until-replacement-ready";
+    internal const string Label = "swarm.ext.v1.until-replacement-ready";
 
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
     public static bool IsBeingReplaced(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;

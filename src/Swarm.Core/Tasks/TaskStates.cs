@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -25,7 +27,9 @@ public static class TaskStates
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task.</returns>
-    internal static bool IsActive(this ClusterTask task) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsActive(this ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal() && !task.IsBeingReplaced();
 
     /// <summary>Gets the observed state of a task. Returns <see cref="TaskState.New"/> if no state was set.</summary>

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Connects the trace of an API call with the tasks that the call causes. The leader stores the trace as a label of the service. Each new
@@ -12,14 +13,16 @@ namespace Swarm.Core;
 /// The value is a context in the format of W3C (<c>traceparent</c>), a space, and the time of the call in seconds since 1970. SwarmKit has
 /// no field for this. Its managers copy labels, too.
 /// </remarks>
-internal static class TraceLabel
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class TraceLabel
 {
+    /// <summary>The name of the label.</summary>
     public const string Name = "swarm.ext.v1.trace";
 
     /// <summary>
     /// The time for which new tasks belong to the trace of the call: 15 min. Later tasks have another reason, for example a failure.
     /// </summary>
-    public static readonly TimeSpan Validity = TimeSpan.FromMinutes(15);
+    internal static readonly TimeSpan Validity = TimeSpan.FromMinutes(15);
 
     /// <summary>Sets the label in the labels of a service, or removes an earlier trace.</summary>
     /// <param name="labels">The labels.</param>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
@@ -67,7 +68,9 @@ public sealed class PayloadTemplate
     /// <param name="getSecret">Gets a secret of the task by id.</param>
     /// <param name="getConfig">Gets a config of the task by id.</param>
     /// <returns>The template context.</returns>
-    internal static TaskTemplate ForVariables(
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static TaskTemplate ForVariables(
         ClusterTask task,
         NodeDescription? node,
         Func<string, Secret> getSecret,
@@ -92,7 +95,9 @@ public sealed class PayloadTemplate
     /// <param name="data">The data. Binary data outside of {{…}} does not change.</param>
     /// <returns>The expanded data.</returns>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
-    internal ByteString Expand(ByteString data)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ByteString Expand(ByteString data)
     {
         // Each byte becomes one character. So binary data does not change.
         return ByteString.CopyFrom(_template.Expand(FromBytes(data)), Encoding.Latin1);

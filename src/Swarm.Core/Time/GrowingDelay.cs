@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The delay between two attempts of something that fails, for example of a connection. It doubles with each failure, up to a maximum. Not
@@ -12,7 +14,8 @@ namespace Swarm.Core;
 /// <param name="time">Measures the duration of the attempts.</param>
 /// <param name="first">The delay after the first failure. Must be greater than zero.</param>
 /// <param name="max">The longest delay.</param>
-internal sealed class GrowingDelay(TimeProvider time, TimeSpan first, TimeSpan max)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class GrowingDelay(TimeProvider time, TimeSpan first, TimeSpan max)
 {
     private TimeSpan _last;
     private long _failed = time.GetTimestamp();

@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// A clock for code that must work correctly when someone changes the system time. Waits keep their intended length.
 /// <see cref="Now"/> is thread-safe. <see cref="Stamp"/> belongs to one mailbox.
 /// </summary>
 /// <param name="time">The system time, which can change, and a monotonic counter.</param>
-internal sealed class MonotonicClock(TimeProvider time)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MonotonicClock(TimeProvider time)
 {
     // After the system time was set back, stamps advance at this fraction of the normal speed until both times are equal.
     private const double CatchUpSpeed = 0.9;

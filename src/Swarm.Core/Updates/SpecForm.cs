@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Keeps the form of a stored spec where a new spec means the same. Otherwise tasks would be replaced without a reason: programs write the
 /// same mounts, ports and times in different ways, and <c>docker service update</c> sorts them. Pure functions.
 /// </summary>
-internal static class SpecForm
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class SpecForm
 {
     /// <summary>Gives the parts of a spec that have the same meaning the same form as in the stored spec.</summary>
     /// <param name="spec">The new spec of a service. It changes.</param>

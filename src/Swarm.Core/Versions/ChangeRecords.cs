@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads who changed what. The managers store a resource for each of the last changes that callers have made. Thread-safe.</summary>
-internal static class ChangeRecords
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ChangeRecords
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.change";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -15,15 +15,21 @@ namespace Swarm.Core;
 public readonly record struct DataVersion(string Name, int Number)
 {
     /// <summary>The label with the name of the first version.</summary>
-    internal const string NameLabel = "swarm.ext.v1.version-of";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NameLabel = "swarm.ext.v1.version-of";
 
     /// <summary>The label with the number of the version: 2 or higher.</summary>
-    internal const string NumberLabel = "swarm.ext.v1.version";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NumberLabel = "swarm.ext.v1.version";
 
     private const string Separator = ".v";
 
     /// <summary>Gets the name of the object that contains this version.</summary>
-    internal string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Gets the version that an object contains.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
@@ -37,11 +43,12 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <remarks>
     /// The numbers decide, with one exception. A client that does not know versions can remove only the first version, and create a new
     /// object with this name. The new object has the number 1 again, but it is newer than the versions that are left.
-    /// </remarks>
+    ///  Only for other Swarm packages.</remarks>
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, as stored, in any order.</param>
     /// <returns>The versions, the oldest first.</returns>
-    internal static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
         T[] sorted = [.. versions.OrderBy(static v => Of(v.GetAnnotations()).Number)];
@@ -59,7 +66,9 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
     /// <returns>The next version.</returns>
-    internal static DataVersion GetNext<T>(IEnumerable<T> versions)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static DataVersion GetNext<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
         DataVersion highest = versions.Select(static v => Of(v.GetAnnotations())).MaxBy(static v => v.Number);
@@ -70,7 +79,9 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <param name="name">The name, in any case.</param>
     /// <returns>True if the name belongs to the object.</returns>
-    internal static bool IsNamed(Annotations? annotations, string name) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsNamed(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase)
         || string.Equals(Of(annotations).Name, name, StringComparison.OrdinalIgnoreCase);
 
@@ -92,12 +103,16 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
     /// <param name="name">The name of the first version.</param>
     /// <returns>The prefix.</returns>
-    internal static string GetNamePrefix(string name) => name + Separator;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string GetNamePrefix(string name) => name + Separator;
 
     /// <summary>Checks whether the labels of a version match the name of its object.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <returns>True also for an object without the labels.</returns>
-    internal static bool IsValid(Annotations? annotations) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsValid(Annotations? annotations) =>
         annotations is null
         || (!annotations.Labels.ContainsKey(NameLabel) && !annotations.Labels.ContainsKey(NumberLabel))
         || (ReadLabels(annotations) is { } version && version.IsNameOf(annotations));

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Reads the history of a service: the specs that it had. Each spec is a revision with a number. Thread-safe.</summary>
 /// <remarks>
 /// Managers store the revisions as resources when a service changes. A service object itself contains only the current and the previous
 /// spec. So these two are part of the history, too, if no resource has them, for example because a SwarmKit manager changed the service.
 /// </remarks>
-internal static class ServiceRevisions
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ServiceRevisions
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.service-revision";

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Csi = Swarm.Api.Csi;
 using Mode = Swarm.Api.Csi.VolumeCapability.Types.AccessMode.Types.Mode;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>Converts messages of the cluster to messages of the Container Storage Interface (CSI), and back. Thread-safe.</summary>
-internal static class CsiMessages
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class CsiMessages
 {
     /// <summary>Converts an access mode.</summary>
     /// <param name="access">The access mode of the volume, or null.</param>

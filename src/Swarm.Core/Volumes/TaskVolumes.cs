@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -42,7 +43,9 @@ public static class TaskVolumes
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
-    internal static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Volumes.Count > 0 ? task.Volumes
@@ -54,7 +57,9 @@ public static class TaskVolumes
     /// <param name="task">The task. It does not change.</param>
     /// <param name="volumes">The volumes, in the order of <see cref="GetRequests"/>.</param>
     /// <returns>The copy.</returns>
-    internal static ClusterTask WithSelectedVolumes(this ClusterTask task, IReadOnlyList<VolumeAttachment> volumes)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static ClusterTask WithSelectedVolumes(this ClusterTask task, IReadOnlyList<VolumeAttachment> volumes)
     {
         if (task.Spec?.RuntimeCase == TaskSpec.RuntimeOneofCase.Container)
         {

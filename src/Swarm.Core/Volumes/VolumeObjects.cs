@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -35,7 +36,9 @@ public static class VolumeObjects
     /// <param name="volume">The volume. It does not change.</param>
     /// <param name="problem">The reason. Empty removes the label.</param>
     /// <returns>A copy, or the volume itself if nothing changes.</returns>
-    internal static Volume WithProblem(this Volume volume, string problem)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static Volume WithProblem(this Volume volume, string problem)
     {
         if (volume.GetProblem() == problem)
         {
@@ -57,7 +60,9 @@ public static class VolumeObjects
     /// <param name="volume">The volume.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <returns>The status. Null if the node does not use the volume.</returns>
-    internal static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
     {
         foreach (VolumePublishStatus status in volume.PublishStatus)
         {
@@ -75,7 +80,9 @@ public static class VolumeObjects
     /// <param name="nodeId">The id of the node.</param>
     /// <param name="status">The new status. Null removes it.</param>
     /// <returns>The copy.</returns>
-    internal static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
     {
         List<VolumePublishStatus> statuses = [.. volume.PublishStatus];
         int at = statuses.FindIndex(s => s.NodeId == nodeId);
@@ -99,7 +106,9 @@ public static class VolumeObjects
     /// <param name="accessible">The parts in which the volume is available. Empty means everywhere.</param>
     /// <param name="node">The position of the node. Null if the plugin on the node did not report it.</param>
     /// <returns>True if one of the parts contains the node.</returns>
-    internal static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
         node is null
         || accessible.Count == 0
         || accessible.Any(part => part.Segments.All(s => node.Segments.TryGetValue(s.Key, out string? value) && value == s.Value));

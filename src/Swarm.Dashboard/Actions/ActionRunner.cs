@@ -8,6 +8,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Actions;
 

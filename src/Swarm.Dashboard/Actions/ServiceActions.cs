@@ -6,11 +6,12 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
 using Swarm.Dashboard.Rows;
 using Action = Swarm.Api.UpdateConfig.Types.FailureAction;
-using SpecValidator = Swarm.Specs.SpecValidator;
+using SpecValidator = Swarm.Core.SpecValidator;
 
 namespace Swarm.Dashboard.Actions;
 

@@ -7,10 +7,12 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Details;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Client;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Details;

@@ -3,7 +3,6 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Dashboard.Http;
 

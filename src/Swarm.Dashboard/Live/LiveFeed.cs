@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Live;

@@ -3,7 +3,7 @@ using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 

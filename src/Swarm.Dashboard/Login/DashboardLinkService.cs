@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Login;
 

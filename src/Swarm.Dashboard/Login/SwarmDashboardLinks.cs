@@ -2,7 +2,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Login;
 
 namespace Swarm.Dashboard;

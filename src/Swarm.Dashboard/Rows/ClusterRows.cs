@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 

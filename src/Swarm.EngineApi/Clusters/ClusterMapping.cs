@@ -6,7 +6,8 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.EngineApi.Clusters;
 

@@ -8,8 +8,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.Hosting;
 using Swarm.Manager;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Clusters;
 

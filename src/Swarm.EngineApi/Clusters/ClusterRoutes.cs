@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Clusters;
 

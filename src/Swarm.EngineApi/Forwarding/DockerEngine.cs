@@ -5,7 +5,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Internal;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.EngineApi.Forwarding;

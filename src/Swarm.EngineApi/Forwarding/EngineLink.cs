@@ -2,7 +2,7 @@
 using System.Net.Sockets;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Internal;
 
 namespace Swarm.EngineApi.Forwarding;
 

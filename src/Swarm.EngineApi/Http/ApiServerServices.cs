@@ -9,8 +9,8 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.EngineApi.Forwarding;
-using Swarm.Rpc.Server;
-using Swarm.Unix;
+using Swarm.Hosting.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.EngineApi.Http;
 

@@ -3,6 +3,7 @@ using System.Collections.Frozen;
 using System.Globalization;
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.EngineApi.Http;
 

@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Core;
-using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Http;

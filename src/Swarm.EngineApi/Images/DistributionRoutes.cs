@@ -2,6 +2,7 @@
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Images;
 

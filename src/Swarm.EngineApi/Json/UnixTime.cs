@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
+using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Json;
 

@@ -11,7 +11,7 @@ using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
-using Swarm.Orchestration;
+using Swarm.Manager;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Networks;

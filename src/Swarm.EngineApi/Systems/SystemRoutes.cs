@@ -17,6 +17,7 @@ using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Volumes;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Systems;

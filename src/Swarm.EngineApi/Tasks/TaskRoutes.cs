@@ -5,7 +5,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
-using Swarm.Orchestration;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Tasks;

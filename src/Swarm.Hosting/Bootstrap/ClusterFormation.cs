@@ -2,10 +2,9 @@
 using System.Net;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Hosting;
 

@@ -5,8 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 

@@ -3,13 +3,13 @@ using Grpc.Core;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
 /// <summary>
 /// Connects the host program with the manager in the same process. The caller receives a copy of each response object.
-/// Requests are serialized, except <see cref="Rpc.InMemory.DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
+/// Requests are serialized, except <see cref="DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
 /// in-memory network.
 /// </summary>
 internal sealed class LocalControl : IAsyncDisposable

@@ -7,6 +7,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
 

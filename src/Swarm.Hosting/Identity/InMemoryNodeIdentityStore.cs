@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Security;
+using System.ComponentModel;
+using Swarm.Rpc;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// Stores the identity of a node in memory, for tests and simulations. To simulate a restart, use the same instance for the new node.
 /// </summary>
-internal sealed class InMemoryNodeIdentityStore : INodeIdentityStore
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 {
     private NodeCredentials? _credentials;
     private CertificateKeyPair? _root;
@@ -15,34 +17,48 @@ internal sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     private NodeAddressOptions? _addresses;
     private int _port;
 
+    /// <inheritdoc/>
     public NodeCredentials? Load(JoinToken? expected) => _credentials;
 
+    /// <inheritdoc/>
     public void Save(NodeCredentials credentials) => _credentials = credentials;
 
+    /// <inheritdoc/>
     public CertificateKeyPair? LoadRoot() => _root;
 
+    /// <inheritdoc/>
     public void SaveRoot(CertificateKeyPair root) => _root = root;
 
+    /// <inheritdoc/>
     public void RemoveRootKey() => _root = null;
 
+    /// <inheritdoc/>
     public IReadOnlyList<string> LoadManagers() => _managers;
 
+    /// <inheritdoc/>
     public void SaveManagers(IReadOnlyList<string> addresses) => _managers = [.. addresses];
 
+    /// <inheritdoc/>
     public int LoadPort() => _port;
 
+    /// <inheritdoc/>
     public void SavePort(int port) => _port = port;
 
+    /// <inheritdoc/>
     public NodeAddressOptions? LoadAddresses() => _addresses;
 
+    /// <inheritdoc/>
     public void SaveAddresses(NodeAddressOptions? addresses) => _addresses = addresses;
 
+    /// <inheritdoc/>
     public ClusterMarker? LoadClusterMarker() => _marker;
 
+    /// <inheritdoc/>
     public void SaveClusterMarker(string clusterId) => _marker = new ClusterMarker(clusterId, "memory");
 
+    /// <inheritdoc/>
     public void Clear() => (_credentials, _root, _managers, _marker, _addresses, _port) = (null, null, [], null, null, 0);
 
     /// <summary>Creates a copy, like a backup of the state directory.</summary>
-    public InMemoryNodeIdentityStore Copy() => (InMemoryNodeIdentityStore)MemberwiseClone();
+    internal InMemoryNodeIdentityStore Copy() => (InMemoryNodeIdentityStore)MemberwiseClone();
 }

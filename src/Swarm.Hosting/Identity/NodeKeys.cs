@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 

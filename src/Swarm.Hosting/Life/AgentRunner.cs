@@ -6,10 +6,9 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Specs;
 
 namespace Swarm.Hosting.Life;
 

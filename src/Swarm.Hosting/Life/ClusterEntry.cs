@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
-using Swarm.Specs;
 using Swarm.Store;
 
 namespace Swarm.Hosting.Life;

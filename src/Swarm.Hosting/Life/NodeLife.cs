@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Agent.Threading;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Specs;
 
 namespace Swarm.Hosting.Life;
 

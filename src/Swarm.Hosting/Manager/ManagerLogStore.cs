@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Hosting;
 

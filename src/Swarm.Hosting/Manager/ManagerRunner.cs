@@ -4,10 +4,11 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Hosting;
 

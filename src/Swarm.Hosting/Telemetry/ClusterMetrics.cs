@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -237,7 +238,7 @@ internal static class ClusterProblems
             .Concat(
                 state
                     .All<Service>()
-                    .Where(s => ScalingWrite.ReadStatus(state, s.Id).Problem.Length > 0)
+                    .Where(s => ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(s.Id))).Problem.Length > 0)
                     .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name))
             )
             .Concat(

@@ -6,7 +6,7 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 

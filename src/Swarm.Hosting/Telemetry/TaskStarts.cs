@@ -4,6 +4,7 @@ using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Store;
 

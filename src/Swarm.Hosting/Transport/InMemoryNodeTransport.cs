@@ -1,17 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>Connects nodes in the same process, for tests, simulations and programs with several nodes. Thread-safe.</summary>
 /// <param name="host">The host of the node on the in-memory network.</param>
 /// <param name="services">The mailbox in which the services of this node run.</param>
-internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
+    /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
 
+    /// <inheritdoc/>
     public async Task<IAsyncDisposable> ServeAsync(
         RpcServerOptions options,
         NodeCredentialsSource credentials,

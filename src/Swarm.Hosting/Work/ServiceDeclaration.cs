@@ -3,8 +3,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using GoDuration = Swarm.Specs.GoDuration;
+using Swarm.Core.Internal;
+using GoDuration = Swarm.Core.GoDuration;
 
 namespace Swarm.Hosting;
 
@@ -68,7 +68,7 @@ internal sealed class ServiceDeclarer(
         {
             try
             {
-                Specs.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
+                Swarm.Core.SpecValidator.Validate(declaration.CreateSpec(_start), acceptNames: true);
             }
             catch (SwarmException e)
             {
@@ -146,7 +146,7 @@ internal sealed class ServiceDeclarer(
     }
 
     private static SwarmException Explain(ServiceDeclaration declaration, SwarmException error) =>
-        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Specs.SpecErrors.Explain(error)}", error)
+        new(error.Code, $"cannot create the declared service '{declaration.Name}': {Swarm.Core.SpecErrors.Explain(error)}", error)
         {
             Reason = error.Reason,
             Arguments = error.Arguments,

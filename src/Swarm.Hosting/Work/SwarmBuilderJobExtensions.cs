@@ -7,9 +7,9 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Runtime;
-using Swarm.Specs;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
-using Swarm.Agent.Requests;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Runtime;
-using Swarm.Specs;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

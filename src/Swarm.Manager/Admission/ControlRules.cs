@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Specs;
 using static Swarm.Core.SwarmErrorCode;
 
 namespace Swarm.Manager;

@@ -2,10 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
 using Swarm.Store;
-using SpecRule = Swarm.Specs.SpecRule;
-using SpecValidator = Swarm.Specs.SpecValidator;
+using SpecRule = Swarm.Core.SpecRule;
+using SpecValidator = Swarm.Core.SpecValidator;
 
 namespace Swarm.Manager;
 

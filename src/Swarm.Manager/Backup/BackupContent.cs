@@ -3,11 +3,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
 using Swarm.Store;
 using Extension = Swarm.Api.Objects.Extension;
 
-namespace Swarm.Manager.Backups;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Selects the objects of a backup: everything that users configured. A backup contains no tasks, because the cluster creates them. It

@@ -2,10 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
 using Swarm.Store;
 
-namespace Swarm.Manager.Backups;
+namespace Swarm.Manager;
 
 /// <summary>Functions that a restore uses for objects of any kind.</summary>
 internal static class RestoreObjects

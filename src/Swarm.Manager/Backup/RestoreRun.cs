@@ -3,10 +3,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
 using Swarm.Store;
 
-namespace Swarm.Manager.Backups;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Writes the objects of a backup to the store. If they fit into one log entry, the restore is one transaction. Otherwise, the first entry

@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Manager.Backups;
+namespace Swarm.Manager;
 
 /// <summary>Receives and checks a backup. The objects are available only after <see cref="Complete"/> succeeded.</summary>
 /// <param name="maxBytes">The maximum size of all objects in bytes.</param>

@@ -2,10 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Removes the expired certificates of removed nodes from the blacklist of the cluster. Not thread-safe.</summary>
 /// <remarks>

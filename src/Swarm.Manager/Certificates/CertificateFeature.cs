@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

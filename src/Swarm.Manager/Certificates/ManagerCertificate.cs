@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Issues a certificate to a manager with the cluster state in its own log. A cluster needs this if all its managers were off until their
 /// certificates expired. Thread-safe.
 /// </summary>
-internal static class ManagerCertificate
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ManagerCertificate
 {
     /// <summary>Issues a certificate to a manager. Only the process of this manager may call this method.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>

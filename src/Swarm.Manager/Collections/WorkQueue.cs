@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 
-namespace Swarm.Orchestration.Work;
+namespace Swarm.Manager;
 
 /// <summary>A first-in, first-out queue that contains each item only once. So the store limits its size. Not thread-safe.</summary>
 internal sealed class WorkQueue<T>

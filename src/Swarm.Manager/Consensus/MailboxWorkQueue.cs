@@ -1,18 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Raft;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// A Raft work queue that runs in a mailbox. Simulations and tests use it to control the order of the work. Thread-safe.
 /// </summary>
 /// <param name="mailbox">The mailbox. Only this work queue may use it.</param>
-internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private bool _isClosed;
 
+    /// <inheritdoc/>
     public void Post(Action work)
     {
         lock (_gate)

@@ -1,22 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Store;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// The replicated log of a manager: its Raft node, the connections to other members, and the member table. Pass it to a
 /// <see cref="SwarmManager"/>, which starts it. Dispose it after that manager. Thread-safe.
 /// </summary>
-internal sealed class ManagerConsensus : ClusterLog
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ManagerConsensus : ClusterLog
 {
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;
@@ -103,21 +104,22 @@ internal sealed class ManagerConsensus : ClusterLog
     public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
         static _ => Task.FromResult<IReadOnlyList<string>>([]);
 
+    /// <summary>Gets the id of this member in the Raft group.</summary>
     public ulong RaftId => Node.Id;
 
     /// <summary>The members of the Raft group.</summary>
     public RaftMemberTable Members { get; }
 
-    public RaftNode Node { get; }
+    internal RaftNode Node { get; }
 
     /// <summary>Connects the store to the replicated log.</summary>
     public RaftProposer Proposer { get; }
 
     /// <summary>Sends Raft messages to other members.</summary>
-    public RaftTransport Transport { get; }
+    internal RaftTransport Transport { get; }
 
     /// <summary>The encryption keys of the log.</summary>
-    public ManagerKeys Keys => _disk.Keys;
+    internal ManagerKeys Keys => _disk.Keys;
 
     /// <inheritdoc cref="ManagerDisk.LostManagers"/>
     internal IReadOnlyList<string> LostManagers => _disk.LostManagers;
@@ -131,6 +133,7 @@ internal sealed class ManagerConsensus : ClusterLog
 
     internal IRpcConnector Connector { get; }
 
+    /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
         if (_disposed)

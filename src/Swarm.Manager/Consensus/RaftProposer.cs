@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.ComponentModel;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -8,14 +9,15 @@ using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Store;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Connects the store to the replicated log. The store can write during a leadership term of this manager, after all earlier entries are
 /// applied. Entries and snapshots use SwarmKit's formats (<c>InternalRaftRequest</c> and <c>Snapshot</c>), so SwarmKit managers can be
 /// members. Thread-safe.
 /// </summary>
-internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 {
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
@@ -31,7 +33,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     /// <param name="requestIds">The first request id. Use a new random number for each start, so that ids are unique across members and
     /// restarts.</param>
     /// <param name="logger">Receives errors about invalid entries. Default: no logs.</param>
-    public RaftProposer(RaftMemberTable members, ulong requestIds, ILogger? logger = null)
+    internal RaftProposer(RaftMemberTable members, ulong requestIds, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(members);
         _members = members;
@@ -43,7 +45,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     /// Raised when the known leader changed, or when no leader is known. Runs in the work queue that applies entries. Handlers must return
     /// immediately.
     /// </summary>
-    public event EventHandler? LeaderHasChanged;
+    internal event EventHandler? LeaderHasChanged;
 
     /// <summary>The error that stopped the Raft node of this manager. Null while the Raft node works.</summary>
     public Exception? Failure { get; private set; }
@@ -53,12 +55,13 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     /// <summary>Sets the Raft node that replicates the log.</summary>
     /// <param name="node">The Raft node. It starts together with the store.</param>
-    public void Attach(RaftNode node)
+    internal void Attach(RaftNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
         _node = node;
     }
 
+    /// <inheritdoc/>
     public void Start(ILogListener listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
@@ -66,6 +69,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         (_node ?? throw new InvalidOperationException("Call Attach before Start.")).Start();
     }
 
+    /// <inheritdoc/>
     public void Propose(StoreProposal proposal)
     {
         ArgumentNullException.ThrowIfNull(proposal);
@@ -88,6 +92,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         _node!.ProposeAt(term, proposal.Index, _writer.Write(request), EntryType.Normal, _ => OnRejected(term));
     }
 
+    /// <inheritdoc/>
     public void StepDown(ulong term, string reason) => _node!.StepDown(term);
 
     /// <summary>
@@ -97,7 +102,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     /// <returns>The state.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: no leader responded within two election timeouts.
     /// <see cref="SwarmErrorCode.Unavailable"/>: too many reads are waiting, or the Raft node of this manager has stopped.</exception>
-    public async Task<StoreView> ReadAsync(CancellationToken cancellationToken)
+    internal async Task<StoreView> ReadAsync(CancellationToken cancellationToken)
     {
         var view = new TaskCompletionSource<StoreView>(TaskCreationOptions.RunContinuationsAsynchronously);
         CancellationTokenRegistration registration = cancellationToken.Register(() => view.TrySetCanceled(cancellationToken));

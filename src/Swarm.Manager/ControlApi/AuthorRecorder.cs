@@ -5,12 +5,13 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Action = Swarm.Api.Ext.ChangeRecord.Types.Action;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
 internal sealed class AuthorRecorder(ServerCallContext context)

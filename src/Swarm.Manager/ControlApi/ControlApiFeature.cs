@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Rpc;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

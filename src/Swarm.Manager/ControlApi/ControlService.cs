@@ -5,14 +5,14 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
-using static Swarm.Manager.ControlApi.RequestedObjects;
+using static Swarm.Manager.RequestedObjects;
 using Extension = Swarm.Api.Objects.Extension;
-using SpecRules = Swarm.Specs.SpecRules;
-using SpecValidator = Swarm.Specs.SpecValidator;
+using SpecRules = Swarm.Core.SpecRules;
+using SpecValidator = Swarm.Core.SpecValidator;
 
 namespace Swarm.Manager;
 

@@ -3,10 +3,10 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Selects the objects of the List calls. An object must match all filters, and at least one value of each filter.</summary>
 internal static class ListFilter

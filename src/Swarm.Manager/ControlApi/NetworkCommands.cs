@@ -3,10 +3,10 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Creates and removes networks on request. Each method runs in one transaction, and checks the rules that depend on other objects.

@@ -3,11 +3,10 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Changes nodes on request. Each method runs in one transaction.</summary>
 internal static class NodeCommands

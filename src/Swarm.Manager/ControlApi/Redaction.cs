@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Removes secret data from objects before they are sent in responses.</summary>
 internal static class Redaction

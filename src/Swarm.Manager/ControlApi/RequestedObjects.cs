@@ -2,9 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using Swarm.Store.Tables;
+using Swarm.Store.Internal;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Finds the object that a request names, with the errors of SwarmKit.</summary>
 internal static class RequestedObjects

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Changes extensions, which are resource kinds that users define, and their resources.</summary>
 internal static class ResourceCommands

@@ -2,8 +2,7 @@
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -2,11 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Finds the spec to which a user wants to return a service.</summary>
 internal static class Rollbacks

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Changes and removes secrets and configs on request. Each method runs in one transaction.</summary>
 internal static class SecretAndConfigCommands

@@ -3,8 +3,9 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Adds the default values to a service spec, for clients that want to see the effective values.</summary>
 internal static class ServiceDefaults

@@ -5,7 +5,7 @@ using Swarm.Core;
 using Swarm.Store;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Counts the tasks of services by state.</summary>
 internal static class ServiceStatuses

@@ -3,9 +3,9 @@ using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Server interceptor that stores the trace of a call in the service that the call creates or changes. So the trace includes the start of

@@ -2,9 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using SpecValidator = Swarm.Specs.SpecValidator;
+using SpecValidator = Swarm.Core.SpecValidator;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Changes cluster volumes on request. The leader creates and deletes them with their storage plugin after the response.</summary>
 internal static class VolumeCommands

@@ -9,7 +9,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Manager.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -364,13 +365,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
     }
 }
-
-/// <summary>Numbers about the nodes of a cluster, from the view of one manager.</summary>
-/// <param name="ConnectedNodes">The number of nodes that have an open session with this manager now.</param>
-/// <param name="LostNodes">
-/// How often a node became DOWN since the start of this manager, because its heartbeats were missing. An announced shutdown does not count.
-/// </param>
-internal readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);
 
 /// <summary>The gRPC service with which nodes announce their shutdown or restart to the dispatcher. Thread-safe.</summary>
 /// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Decides which Docker Engines a manager introduces to each other, and when it must leave the port to an engine on its own machine.
@@ -16,7 +18,8 @@ namespace Swarm.Manager;
 /// </remarks>
 /// <param name="options">Settings. They must be valid.</param>
 /// <param name="seed">Seed for the random order of the workers.</param>
-internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
 {
     /// <summary>The maximum number of other workers for one connection.</summary>
     private const int MaxCandidates = 3;
@@ -172,17 +175,4 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
 
         return chosen;
     }
-}
-
-/// <summary>The decision about a connection to the gossip port of a manager.</summary>
-internal enum IntroductionResult
-{
-    /// <summary>Forward the connection, and report its end with <see cref="WorkerIntroduction.Close"/>.</summary>
-    Accepted,
-
-    /// <summary>No known worker has this address. A new worker may become known soon.</summary>
-    Unknown,
-
-    /// <summary>Too many connections are open. Reset this connection: the worker tries again.</summary>
-    TooManyConnections,
 }

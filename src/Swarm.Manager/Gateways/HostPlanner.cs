@@ -4,7 +4,8 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 using Source = Swarm.Api.Ext.HostStatus.Types.Source;
 

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Manager.Internal;
 
 /// <summary>The duration and the limits of leases (<c>swarm.ext.v1.Leases</c>). All managers and nodes use the same values.</summary>
-internal static class LeaseRules
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class LeaseRules
 {
     /// <summary>
     /// The maximum time from a renewal to the end of a lease: 15 s. A holder can request less. This value is part of the protocol, because
@@ -17,8 +20,8 @@ internal static class LeaseRules
     public const int MaxNames = 100;
 
     /// <summary>The maximum number of leases in a cluster.</summary>
-    public const int MaxLeases = 1000;
+    internal const int MaxLeases = 1000;
 
     /// <summary>Converts the duration in a request or in a stored lease. 0 is the value of earlier versions.</summary>
-    public static TimeSpan GetDuration(uint milliseconds) => milliseconds == 0 ? Duration : TimeSpan.FromMilliseconds(milliseconds);
+    internal static TimeSpan GetDuration(uint milliseconds) => milliseconds == 0 ? Duration : TimeSpan.FromMilliseconds(milliseconds);
 }

@@ -2,7 +2,9 @@
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

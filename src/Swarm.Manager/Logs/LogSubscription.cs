@@ -5,7 +5,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager;

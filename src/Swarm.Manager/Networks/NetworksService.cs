@@ -4,7 +4,8 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Manager.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -138,8 +139,3 @@ internal static class NetworkMethods
             context => parser.ParseFrom(context.PayloadAsReadOnlySequence())
         );
 }
-
-/// <summary>Numbers about the streams on which a manager sends nodes the content of their networks. Only the leader has streams.</summary>
-/// <param name="FollowingNodes">The number of nodes with an open stream now.</param>
-/// <param name="ChangesSent">The number of changes that were sent to nodes since the start of this manager.</param>
-internal readonly record struct NetworkStreamStatistics(int FollowingNodes, long ChangesSent);

@@ -2,13 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Rejects tasks whose node is no longer suitable. The orchestrators then replace them.</summary>
 /// <remarks>

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Keeps one task of each global service on each node that is READY and ACTIVE and meets the constraints of the service.</summary>
 /// <remarks>

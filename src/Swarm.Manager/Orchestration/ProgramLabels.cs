@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core;
+using System.ComponentModel;
+
+namespace Swarm.Manager.Internal;
 
 /// <summary>The engine labels with which a node reports the versions of the services that its host program declares.</summary>
-internal static class ProgramLabels
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ProgramLabels
 {
     /// <summary>
     /// The first part of the label. The name of the service follows. The value is the version. A task whose code is part of the host

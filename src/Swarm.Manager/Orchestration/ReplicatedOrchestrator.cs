@@ -2,13 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Keeps the requested number of tasks of each replicated service, in slots from 1.</summary>
 /// <remarks>

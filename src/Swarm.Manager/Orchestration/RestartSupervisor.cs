@@ -2,12 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Decides whether a new task replaces a task, and when the new task may start.</summary>
 /// <remarks>The decisions depend only on the tasks of the slot. So a new leader makes the same decisions.</remarks>

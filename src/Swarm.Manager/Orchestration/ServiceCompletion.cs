@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Slots;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Decides whether a service or the run of a job has finished its work. Thread-safe.</summary>
-internal static class ServiceCompletion
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ServiceCompletion
 {
     /// <summary>
     /// Gets whether all tasks of a service have ended, and no new task will start before a user changes the service or the cluster.
@@ -20,7 +20,7 @@ internal static class ServiceCompletion
     /// exact, because the orchestrator ends a task and creates its replacement in one transaction.
     /// </remarks>
     /// <returns>True if no task of the service runs or will run.</returns>
-    public static bool HasFinished(Service service, IStoreReader state)
+    internal static bool HasFinished(Service service, IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(state);
@@ -64,7 +64,7 @@ internal static class ServiceCompletion
 
     /// <summary>Gets whether a task has ended, or will never run because no agent has it.</summary>
     /// <returns>True if the task has stopped and no decision about a replacement is pending.</returns>
-    public static bool HasStopped(ClusterTask task)
+    internal static bool HasStopped(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
 

@@ -2,13 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>The base class of the orchestrators for services and jobs. Not thread-safe.</summary>
 /// <remarks>

@@ -2,13 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Decides whether the tasks of a service must wait until other services are ready.</summary>
 internal static class StartGate

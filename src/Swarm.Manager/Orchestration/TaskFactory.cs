@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Creates tasks of services. Thread-safe.</summary>
 internal static class TaskFactory

@@ -3,11 +3,10 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Slots;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Work;
+namespace Swarm.Manager;
 
 /// <summary>Writes that controllers make to tasks.</summary>
 internal static class TransactionExtensions

@@ -3,8 +3,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
@@ -247,7 +248,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
 
         if (entry.IsClosed && entry.Loads.FindSilent(_nodes, entry.TargetsVersion).Count == 0 && !entry.Loads.HasLostClients(_nodes, now))
         {
-            Scale(entry, 0, $"no clients and no work for {Specs.GoDuration.Format(entry.Settings.Window)}", now);
+            Scale(entry, 0, $"no clients and no work for {Swarm.Core.GoDuration.Format(entry.Settings.Window)}", now);
         }
 
         return false;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

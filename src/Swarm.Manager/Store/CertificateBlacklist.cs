@@ -3,10 +3,9 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Blocks certificates of removed nodes and revoked clients. All managers reject them. Thread-safe.</summary>
 /// <remarks>

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Work;
+namespace Swarm.Manager;
 
 /// <summary>Lets controllers continue with the other objects if the work on one object fails.</summary>
 internal static class ControllerContextExtensions

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Versions;
+namespace Swarm.Manager;
 
 /// <summary>Finds the versions of secrets and configs that services follow.</summary>
 internal static class DataVersions

@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Store;
 using Extension = Swarm.Api.Objects.Extension;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Defines the kinds of resources that the managers write themselves.</summary>
 internal static class ManagedKinds

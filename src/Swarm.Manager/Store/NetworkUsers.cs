@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Finds what uses the networks of a cluster. Thread-safe.</summary>
 public static class NetworkUsers
@@ -13,7 +14,9 @@ public static class NetworkUsers
     /// <summary>Gets whether tasks with this endpoint must join the ingress network.</summary>
     /// <param name="endpoint">The requested endpoint of a service, or null.</param>
     /// <returns>True if at least one port is published on all nodes.</returns>
-    internal static bool NeedsIngress(EndpointSpec? endpoint)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool NeedsIngress(EndpointSpec? endpoint)
     {
         for (int i = 0; i < endpoint?.Ports.Count; i++)
         {
@@ -44,7 +47,9 @@ public static class NetworkUsers
     /// A <see cref="Service"/>, or a <see cref="ClusterTask"/>: a container that a user attached, or a task that an update
     /// has not replaced yet. Null if the network can be removed, or does not exist.
     /// </returns>
-    internal static IStoreObject? FindUser(IStoreReader state, string networkId)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static IStoreObject? FindUser(IStoreReader state, string networkId)
     {
         ArgumentNullException.ThrowIfNull(state);
         if (state.Get<Network>(networkId) is not { } network)

@@ -4,11 +4,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Versions;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Stores the specs that services had. Thread-safe.</summary>
 /// <remarks>

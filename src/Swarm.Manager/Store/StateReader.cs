@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Rpc;
 using Swarm.Store;
 
-namespace Swarm.Manager.ControlApi;
+namespace Swarm.Manager;
 
 /// <summary>Selects the state for the reads of a service. Thread-safe.</summary>
 /// <param name="writer">Has the last state that this manager received.</param>

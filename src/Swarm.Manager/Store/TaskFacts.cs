@@ -4,8 +4,9 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Orchestration.Work;
+namespace Swarm.Manager;
 
 /// <summary>Reads facts from stored tasks. For times, prefers the clocks of managers to the clocks of agents.</summary>
 internal static class TaskFacts

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Versions;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.

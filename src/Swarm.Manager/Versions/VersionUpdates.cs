@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Versions;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Updates services that follow the latest version of a secret or config, when there is a new version. The update is an ordinary update of

@@ -2,12 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Requests and releases cluster volumes on nodes, and stops the tasks of drained volumes. Not thread-safe.

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi;
 using Swarm.Store;
 using Object = Swarm.Api.Objects.Object;
 
-namespace Swarm.Manager.Watching;
+namespace Swarm.Manager;
 
 /// <summary>Converts committed changes to watch messages. Removes keys and secret data, like the responses of the control API.</summary>
 internal static class WatchEvents

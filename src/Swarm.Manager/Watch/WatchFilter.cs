@@ -5,7 +5,7 @@ using Swarm.Core;
 using Swarm.Store;
 using By = Swarm.Api.SelectBy.ByOneofCase;
 
-namespace Swarm.Manager.Watching;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Selects the changes of a watch. A change is selected if it matches the kind, an action and all filters of at least one entry. Immutable.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Store;
 
-namespace Swarm.Manager.Watching;
+namespace Swarm.Manager;
 
 /// <summary>The most recent committed changes, without gaps. Thread-safe.</summary>
 /// <param name="maxChanges">The maximum number of changes to keep.</param>

@@ -2,7 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Netlink;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.Conntrack;
 

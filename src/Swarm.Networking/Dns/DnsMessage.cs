@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
+using Swarm.Networking.Dns;
 
-namespace Swarm.Networking.Dns;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Reads a DNS message (RFC 1035 §4) with at most one question (RFC 9619). Does not copy the message and does not allocate.
 /// <see cref="DnsWriter"/> writes messages.
 /// </summary>
-internal readonly ref struct DnsMessage
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly ref struct DnsMessage
 {
     /// <summary>The size in bytes that every UDP receiver accepts (RFC 1035 §2.3.4).</summary>
     public const int MinUdpBytes = 512;
@@ -29,31 +32,31 @@ internal readonly ref struct DnsMessage
     /// <summary>The id. A response has the same id as its query.</summary>
     public ushort Id => At(0);
 
-    public DnsFlags Flags => (DnsFlags)(At(2) & ~(OpCodeMask | ResponseCodeMask));
+    internal DnsFlags Flags => (DnsFlags)(At(2) & ~(OpCodeMask | ResponseCodeMask));
 
     /// <summary>The result of the query.</summary>
-    public DnsResponseCode ResponseCode => (DnsResponseCode)((HasEdns ? _bytes[Edns + 4] << 4 : 0) | (At(2) & ResponseCodeMask));
+    internal DnsResponseCode ResponseCode => (DnsResponseCode)((HasEdns ? _bytes[Edns + 4] << 4 : 0) | (At(2) & ResponseCodeMask));
 
     /// <summary>Whether the message contains a question.</summary>
-    public bool HasQuestion => At(4) > 0;
+    internal bool HasQuestion => At(4) > 0;
 
     /// <summary>The question. Empty if there is none.</summary>
-    public DnsQuestion Question { get; }
+    internal DnsQuestion Question { get; }
 
     /// <summary>The records in the answer section.</summary>
     public DnsRecords Answers => new(_bytes, _answers, At(6));
 
     /// <summary>Whether the sender supports EDNS (RFC 6891).</summary>
-    public bool HasEdns => Edns > 0;
+    internal bool HasEdns => Edns > 0;
 
     /// <summary>The version of EDNS. Only version 0 exists.</summary>
-    public byte EdnsVersion => HasEdns ? _bytes[Edns + 5] : (byte)0;
+    internal byte EdnsVersion => HasEdns ? _bytes[Edns + 5] : (byte)0;
 
     /// <summary>The largest UDP message in bytes that the sender accepts: at least <see cref="MinUdpBytes"/> (RFC 6891 §6.2.3).</summary>
-    public int UdpBytes => HasEdns ? Math.Max(MinUdpBytes, (int)At(Edns + 2)) : MinUdpBytes;
+    internal int UdpBytes => HasEdns ? Math.Max(MinUdpBytes, (int)At(Edns + 2)) : MinUdpBytes;
 
     /// <summary>Whether the sender requests DNSSEC signatures (DO, RFC 3225).</summary>
-    public bool DnssecOk => HasEdns && (_bytes[Edns + 6] & 0x80) != 0;
+    internal bool DnssecOk => HasEdns && (_bytes[Edns + 6] & 0x80) != 0;
 
     /// <summary>The position of the type field in the EDNS record. The UDP size follows this field. 0 if there is no EDNS record.</summary>
     internal int Edns { get; }
@@ -108,35 +111,6 @@ internal readonly ref struct DnsMessage
 
     // The default value of this struct has no bytes. All its properties are 0 or empty.
     private ushort At(int offset) => _bytes.IsEmpty ? (ushort)0 : BinaryPrimitives.ReadUInt16BigEndian(_bytes[offset..]);
-}
-
-/// <summary>The flags in the header of a DNS message (RFC 1035 §4.1.1, RFC 4035 §3).</summary>
-[Flags]
-internal enum DnsFlags : ushort
-{
-    /// <summary>No flags: a query that does not request recursion.</summary>
-    None = 0,
-
-    /// <summary>The sender accepts records whose signatures were not checked (CD).</summary>
-    CheckingDisabled = 0x0010,
-
-    /// <summary>The sender checked the signatures (AD).</summary>
-    AuthenticData = 0x0020,
-
-    /// <summary>The server can ask other servers (RA).</summary>
-    RecursionAvailable = 0x0080,
-
-    /// <summary>The client requests that the server asks other servers if necessary (RD).</summary>
-    RecursionDesired = 0x0100,
-
-    /// <summary>The response was too long and is incomplete. Repeat the query over TCP (TC).</summary>
-    Truncated = 0x0200,
-
-    /// <summary>The server is responsible for the name (AA).</summary>
-    Authoritative = 0x0400,
-
-    /// <summary>The message is a response, not a query (QR).</summary>
-    Response = 0x8000,
 }
 
 /// <summary>The question of a DNS message.</summary>

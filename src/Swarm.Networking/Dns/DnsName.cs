@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Text;
 
-namespace Swarm.Networking.Dns;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// A name inside a DNS message. Its parts can be at different positions of the message. Reading and comparing do not copy them. The
 /// comparison ignores the case of ASCII letters (RFC 4343).
 /// </summary>
-internal readonly ref struct DnsName
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly ref struct DnsName
 {
     /// <summary>
     /// The maximum length of a name in bytes: the length and text of each label, and a zero at the end (RFC 1035 §2.3.4).
     /// </summary>
-    public const int MaxBytes = 255;
+    internal const int MaxBytes = 255;
 
     private const int MaxLabelBytes = 63;
     private const int Pointer = 0xC0;
@@ -31,7 +33,7 @@ internal readonly ref struct DnsName
     }
 
     /// <summary>Whether this is the root, which has no labels.</summary>
-    public bool IsRoot
+    internal bool IsRoot
     {
         get
         {
@@ -54,7 +56,7 @@ internal readonly ref struct DnsName
 
     /// <summary>Compares two names, which can be in different messages. Ignores the case of letters.</summary>
     /// <returns>True if the names are equal.</returns>
-    public bool Matches(DnsName other)
+    internal bool Matches(DnsName other)
     {
         int position = _start,
             otherPosition = other._start;

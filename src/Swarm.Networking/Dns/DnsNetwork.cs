@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
-namespace Swarm.Networking.Dns;
+namespace Swarm.Networking.Internal;
 
 /// <summary>One record of a DNS message. Reading it does not copy the message.</summary>
-internal readonly ref struct DnsRecord
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly ref struct DnsRecord
 {
     private const int FixedBytes = 10;
     private readonly ReadOnlySpan<byte> _message;
@@ -21,21 +23,21 @@ internal readonly ref struct DnsRecord
     }
 
     /// <summary>The name that the record belongs to.</summary>
-    public DnsName Name { get; }
+    internal DnsName Name { get; }
 
-    public DnsRecordType Type => (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(Fixed);
+    internal DnsRecordType Type => (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(Fixed);
 
     /// <summary>
     /// The class of the record. 1 is the internet. For <see cref="DnsRecordType.Opt"/>, this is the UDP size in bytes that the sender
     /// accepts.
     /// </summary>
-    public ushort Class => BinaryPrimitives.ReadUInt16BigEndian(Fixed[2..]);
+    internal ushort Class => BinaryPrimitives.ReadUInt16BigEndian(Fixed[2..]);
 
     /// <summary>The time in seconds that the record can be cached.</summary>
-    public uint TimeToLive => BinaryPrimitives.ReadUInt32BigEndian(Fixed[4..]);
+    internal uint TimeToLive => BinaryPrimitives.ReadUInt32BigEndian(Fixed[4..]);
 
     /// <summary>The data of the record. Names in the data can contain pointers to other parts of the message.</summary>
-    public ReadOnlySpan<byte> Data => _message.Slice(_data, _length);
+    internal ReadOnlySpan<byte> Data => _message.Slice(_data, _length);
 
     /// <summary>The position of the type field in the message. Class, time to live, length and data follow.</summary>
     internal int Start => _data - FixedBytes;
@@ -54,7 +56,7 @@ internal readonly ref struct DnsRecord
     /// <summary>Gets the target name of a PTR, CNAME or NS record.</summary>
     /// <param name="name">The name. The root if the result is false.</param>
     /// <returns>False if the record has another type or contains no valid name.</returns>
-    public bool TryGetName(out DnsName name)
+    internal bool TryGetName(out DnsName name)
     {
         name = default;
         int end = _data;
@@ -81,71 +83,4 @@ internal readonly ref struct DnsRecord
         offset += FixedBytes + length;
         return true;
     }
-}
-
-/// <summary>The type of a DNS record. Other numbers of the IANA registry "DNS parameters" are also allowed.</summary>
-internal enum DnsRecordType : ushort
-{
-    /// <summary>No type. Records never have this value.</summary>
-    None = 0,
-
-    /// <summary>An IPv4 address.</summary>
-    A = 1,
-
-    /// <summary>A name server.</summary>
-    NS = 2,
-
-    /// <summary>An alias for another name (CNAME).</summary>
-    Cname = 5,
-
-    /// <summary>The name of an address, for reverse lookup (PTR).</summary>
-    DomainPointer = 12,
-
-    /// <summary>Text.</summary>
-    Txt = 16,
-
-    /// <summary>An IPv6 address.</summary>
-    Aaaa = 28,
-
-    /// <summary>Properties of the sender, such as its maximum UDP size (EDNS, RFC 6891).</summary>
-    Opt = 41,
-
-    /// <summary>Requests records of all types.</summary>
-    Any = 255,
-}
-
-/// <summary>The records of one section of a message, for <c>foreach</c>.</summary>
-internal ref struct DnsRecords
-{
-    private readonly ReadOnlySpan<byte> _message;
-    private int _next;
-    private int _remaining;
-    private DnsRecord _current;
-
-    internal DnsRecords(ReadOnlySpan<byte> message, int start, int count)
-    {
-        _message = message;
-        (_next, _remaining) = (start, count);
-    }
-
-    public readonly DnsRecord Current => _current;
-
-    /// <summary>The number of remaining records.</summary>
-    public readonly int Count => _remaining;
-
-    /// <summary>Moves to the next record.</summary>
-    /// <returns>False if there are no more records.</returns>
-    public bool MoveNext()
-    {
-        if (_remaining == 0 || !DnsRecord.TryRead(_message, ref _next, out _current))
-        {
-            return false;
-        }
-
-        _remaining--;
-        return true;
-    }
-
-    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
-    public readonly DnsRecords GetEnumerator() => this;
 }

@@ -2,6 +2,7 @@
 using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 

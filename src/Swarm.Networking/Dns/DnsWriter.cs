@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
+using Swarm.Networking.Dns;
 
-namespace Swarm.Networking.Dns;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Writes a DNS message into a buffer without allocating memory: first the question, then the answers, then EDNS. If a name was written
 /// before, a pointer replaces it (RFC 1035 §4.1.4). If something does not fit into the buffer, the method writes nothing and returns false.
 /// </summary>
-internal ref struct DnsWriter
+[EditorBrowsable(EditorBrowsableState.Never)]
+public ref struct DnsWriter
 {
     /// <summary>The length in bytes of the record that <see cref="TryAddEdns"/> writes.</summary>
     internal const int EdnsBytes = 11;
@@ -46,11 +49,11 @@ internal ref struct DnsWriter
     public int Length { get; private set; }
 
     /// <summary>Reserves space for <see cref="TryAddEdns"/>. The answers cannot use this space.</summary>
-    public void ReserveEdns() => _end = Math.Max(Length, _message.Length - EdnsBytes);
+    internal void ReserveEdns() => _end = Math.Max(Length, _message.Length - EdnsBytes);
 
     /// <summary>Adds flags to the message header.</summary>
     /// <param name="flags">The flags, for example <see cref="DnsFlags.Truncated"/>.</param>
-    public readonly void AddFlags(DnsFlags flags) =>
+    internal readonly void AddFlags(DnsFlags flags) =>
         BinaryPrimitives.WriteUInt16BigEndian(_message[2..], (ushort)(BinaryPrimitives.ReadUInt16BigEndian(_message[2..]) | (int)flags));
 
     /// <summary>Adds the question. Call this method first.</summary>
@@ -79,7 +82,7 @@ internal ref struct DnsWriter
     /// <returns>False if the question does not fit.</returns>
     /// <exception cref="InvalidOperationException">The message is not empty.</exception>
     /// <exception cref="ArgumentException">The question is empty.</exception>
-    public bool TryAddQuestion(DnsQuestion question)
+    internal bool TryAddQuestion(DnsQuestion question)
     {
         ThrowIfNotEmpty();
         if (question.Bytes.IsEmpty)
@@ -104,7 +107,7 @@ internal ref struct DnsWriter
     /// <param name="timeToLive">The time in seconds that the record can be cached.</param>
     /// <param name="data">The data of the record. It is copied unchanged.</param>
     /// <returns>False if the answer does not fit.</returns>
-    public bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> data)
+    internal bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> data)
     {
         int at = Length,
             known = _labelCount;
@@ -123,7 +126,7 @@ internal ref struct DnsWriter
     /// <param name="timeToLive">The time in seconds that the record can be cached.</param>
     /// <param name="target">The name that the record contains.</param>
     /// <returns>False if the answer does not fit.</returns>
-    public bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, DnsName target)
+    internal bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, DnsName target)
     {
         int at = Length,
             known = _labelCount;

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Networking.Netlink;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.Ipvs;
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Net.NetworkInformation;
+using Swarm.Networking.Links;
 
-namespace Swarm.Networking.Links;
+namespace Swarm.Networking.Internal;
 
 /// <summary>A network link (interface) and its current state.</summary>
 /// <param name="Index">The index in its network namespace.</param>
@@ -12,26 +14,15 @@ namespace Swarm.Networking.Links;
 /// <param name="Mtu">The largest packet in bytes.</param>
 /// <param name="Address">The link address (MAC address). Null if the link has none.</param>
 /// <param name="Master">The index of the bridge if the link is a port of a bridge. Otherwise 0.</param>
-internal sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mtu, PhysicalAddress? Address, int Master)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mtu, PhysicalAddress? Address, int Master)
 {
     /// <summary>The group number. 0 is the default group.</summary>
-    public int Group { get; init; }
+    internal int Group { get; init; }
 
     /// <summary>The settings of a VXLAN link. Null for other links.</summary>
-    public VxlanLink? Tunnel { get; init; }
+    internal VxlanLink? Tunnel { get; init; }
 }
-
-/// <summary>An IP address of a link.</summary>
-/// <param name="Link">The index of the link.</param>
-/// <param name="Address">The address.</param>
-/// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
-internal readonly record struct LinkAddress(int Link, IPAddress Address, int PrefixLength);
-
-/// <summary>A route in the main table.</summary>
-/// <param name="Destination">The destination network. <c>0.0.0.0/0</c> or <c>::/0</c> is the default route.</param>
-/// <param name="Gateway">The next router. Null if the destination is directly connected to the link.</param>
-/// <param name="Link">The index of the link. 0 selects the link of the gateway.</param>
-internal readonly record struct Route(IPNetwork Destination, IPAddress? Gateway, int Link);
 
 /// <summary>A permanent neighbour entry: it assigns a link address to an IP address.</summary>
 internal readonly record struct Neighbour(int Link, IPAddress Address, PhysicalAddress LinkAddress);

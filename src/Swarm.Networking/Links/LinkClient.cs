@@ -1,14 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 
-namespace Swarm.Networking.Links;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Reads and changes links, addresses, routes and neighbours in one network namespace. This is what the tools <c>ip</c> and <c>bridge</c>
 /// do, but without a new process for each change. The client uses the network namespace of the thread that creates it (see
 /// <see cref="NetworkNamespace.Run{T}"/>). Changes need CAP_NET_ADMIN in this namespace. Thread-safe.
 /// </summary>
-internal sealed class LinkClient : IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LinkClient : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly NetlinkSocket _socket = new(NetlinkProtocol.Route);
@@ -19,7 +22,7 @@ internal sealed class LinkClient : IDisposable
     /// <param name="batch">The changes. The batch can be used again.</param>
     /// <param name="failures">Receives the rejected changes, in order. <see cref="LinkBatch.Describe"/> describes them.</param>
     /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
-    public void Apply(LinkBatch batch, ICollection<NetlinkFailure> failures)
+    internal void Apply(LinkBatch batch, ICollection<NetlinkFailure> failures)
     {
         lock (_gate)
         {
@@ -30,7 +33,7 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
     /// <param name="batch">The changes. The batch can be used again.</param>
     /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
-    public void Apply(LinkBatch batch)
+    internal void Apply(LinkBatch batch)
     {
         var failures = new List<NetlinkFailure>(0);
         Apply(batch, failures);
@@ -43,7 +46,7 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Applies a few changes, for example <c>client.Apply(b => b.AddAddress(a).AddRoute(r))</c>.</summary>
     /// <param name="fill">Adds the changes to a batch. Do not use the batch after this function returns.</param>
     /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
-    public void Apply(Func<LinkBatch, LinkBatch> fill)
+    internal void Apply(Func<LinkBatch, LinkBatch> fill)
     {
         lock (_gate)
         {
@@ -63,7 +66,7 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Finds a link by its name.</summary>
     /// <returns>The link. Null if it does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public Link? FindLink(string name) => GetLinks().FirstOrDefault(link => link.Name == name);
+    internal Link? FindLink(string name) => GetLinks().FirstOrDefault(link => link.Name == name);
 
     /// <summary>Gets the IP addresses of all links.</summary>
     /// <returns>The IPv4 and IPv6 addresses.</returns>
@@ -84,7 +87,7 @@ internal sealed class LinkClient : IDisposable
     /// <summary>Gets the permanent neighbour entries, which assign link addresses to IP addresses.</summary>
     /// <returns>The entries of all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<Neighbour> GetNeighbours() =>
+    internal IReadOnlyList<Neighbour> GetNeighbours() =>
         List<Neighbour, LinkWire.NeighbourHeader>(
             "list the neighbours",
             LinkWire.Message.GetNeighbour,
@@ -94,7 +97,7 @@ internal sealed class LinkClient : IDisposable
 
     /// <summary>Gets the permanent forwarding entries of VXLAN links.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<FdbEntry> GetFdbEntries() =>
+    internal IReadOnlyList<FdbEntry> GetFdbEntries() =>
         List<FdbEntry, LinkWire.NeighbourHeader>(
             "list the forwarding entries",
             LinkWire.Message.GetNeighbour,
@@ -102,6 +105,7 @@ internal sealed class LinkClient : IDisposable
             static (in message, list) => Add(list, LinkWire.ReadFdbEntry(message))
         );
 
+    /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
     private static void Add<T>(List<T> list, T? found)

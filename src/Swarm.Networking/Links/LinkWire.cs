@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Links;

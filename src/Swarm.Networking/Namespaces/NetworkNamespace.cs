@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable RS0030 // A network namespace belongs to a thread, so code inside a namespace needs its own thread.
 using System.Globalization;
-using System.Net.Sockets;
-using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Networking.Netlink;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking;
 
@@ -24,17 +21,6 @@ public sealed class NetworkNamespace : IDisposable
     [ThreadStatic]
     private static NetworkNamespace? _entered;
     private readonly SafeFileHandle _handle;
-
-    // A new thread is in the namespace of the thread that starts it. .NET starts its threads for sockets and signals when they are first needed,
-    // and they start threads of the pool. So they must exist before any code runs in another namespace.
-    static NetworkNamespace()
-    {
-        if (OperatingSystem.IsLinux())
-        {
-            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified).Dispose();
-            PosixSignalRegistration.Create(PosixSignal.SIGCONT, static _ => { }).Dispose();
-        }
-    }
 
     private NetworkNamespace(SafeFileHandle handle) => _handle = handle;
 
@@ -75,7 +61,7 @@ public sealed class NetworkNamespace : IDisposable
     /// <returns>The namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public static NetworkNamespace Create() =>
-        RunOnDedicatedThread(static () =>
+        NamespaceThread.Run(static () =>
             LibC.unshare(Linux.CLONE_NEWNET) < 0 ? throw Failed("create a network namespace", "") : OpenCurrent()
         );
 
@@ -99,7 +85,7 @@ public sealed class NetworkNamespace : IDisposable
 
         try
         {
-            return RunOnDedicatedThread(() =>
+            return NamespaceThread.Run(() =>
             {
                 if (LibC.unshare(Linux.CLONE_NEWNET) < 0 || LibC.mount(CurrentThreadPath, path, null, Linux.MS_BIND, 0) < 0)
                 {
@@ -171,7 +157,7 @@ public sealed class NetworkNamespace : IDisposable
         ArgumentNullException.ThrowIfNull(work);
         return ReferenceEquals(_entered, this)
             ? work()
-            : RunOnDedicatedThread(() =>
+            : NamespaceThread.Run(() =>
             {
                 if (LibC.setns(_handle, Linux.CLONE_NEWNET) < 0)
                 {
@@ -265,31 +251,6 @@ public sealed class NetworkNamespace : IDisposable
         {
             throw Failed("share the folder of network namespaces", Folder);
         }
-    }
-
-    private static T RunOnDedicatedThread<T>(Func<T> work)
-    {
-        T result = default!;
-        ExceptionDispatchInfo? error = null;
-        var thread = new Thread(() =>
-        {
-            try
-            {
-                result = work();
-            }
-            catch (Exception e)
-            {
-                error = ExceptionDispatchInfo.Capture(e);
-            }
-        })
-        {
-            IsBackground = true,
-            Name = "network namespace",
-        };
-        thread.Start();
-        thread.Join();
-        error?.Throw();
-        return result;
     }
 
     private static NetlinkException Failed(string operation, string target) => new(Marshal.GetLastPInvokeError(), operation, target);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.Netlink;
 

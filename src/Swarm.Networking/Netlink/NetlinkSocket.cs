@@ -2,7 +2,7 @@
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.Netlink;
 

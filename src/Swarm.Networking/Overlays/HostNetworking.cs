@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.State;
@@ -85,13 +87,19 @@ public sealed class HostNetworking : IAsyncDisposable
     public BalancerKind Balancer { get; }
 
     /// <summary>The reason why this host translates the addresses of all clients. Empty if it can keep them. The first call tries the rules.</summary>
-    internal string ClientAddressProblem => _clientAddressProblem.Value;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string ClientAddressProblem => _clientAddressProblem.Value;
 
     /// <summary>The published ports that do not work on this host now. Empty before the first call of <see cref="Apply"/>.</summary>
-    internal IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
 
     /// <summary>The clients of the services with <see cref="OverlayService.IsOnDemand"/>.</summary>
-    internal ClientNotices Clients => _onDemand.Clients;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ClientNotices Clients => _onDemand.Clients;
 
     /// <summary>
     /// Changes the kernel to match the desired state. The first call reads the complete state of the kernel. Later calls only compare the
@@ -197,7 +205,9 @@ public sealed class HostNetworking : IAsyncDisposable
     /// <param name="ids">The <see cref="OverlayService.Id"/> of the services.</param>
     /// <returns>The numbers by id. Services without connections are missing.</returns>
     /// <exception cref="IOException">The kernel rejected the request, or a network was removed meanwhile.</exception>
-    internal Dictionary<string, long> CountConnections(IReadOnlySet<string> ids)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Dictionary<string, long> CountConnections(IReadOnlySet<string> ids)
     {
         HostNetworks? desired;
         lock (_gate)

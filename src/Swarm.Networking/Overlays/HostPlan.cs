@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Networking.Links;
+using Swarm.Networking.Overlays;
 using Swarm.Networking.State;
 
-namespace Swarm.Networking.Overlays;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Computes the desired state of the host's namespace: for each connected network, a pair of links and the rules for published ports. Does
@@ -18,7 +20,8 @@ namespace Swarm.Networking.Overlays;
 /// For IPv4 and IPv6: whether the host forwards only packets of the owner's networks. See <see cref="IpForwardSetting"/>.
 /// </param>
 /// <param name="idleTimeout">How long TCP connections without packets continue to work. The default value means: as configured.</param>
-internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
 {
     private const int UplinkMtu = 1500;
 
@@ -35,7 +38,7 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
     ];
 
     /// <summary>The entries for the host's namespace, for all networks that were connected.</summary>
-    public IEnumerable<KernelEntry> Entries
+    internal IEnumerable<KernelEntry> Entries
     {
         get
         {
@@ -71,7 +74,7 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
 
     /// <summary>Connects a network to the host, if the network has an uplink or published ports.</summary>
     /// <returns>The entries for the namespace of the network.</returns>
-    public IEnumerable<KernelEntry> Connect(OverlayNetwork network)
+    internal IEnumerable<KernelEntry> Connect(OverlayNetwork network)
     {
         if (!network.IsLinkedToHost)
         {
@@ -131,7 +134,7 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
     /// <summary>
     /// Gets the four addresses of a network. Two of them are used: one for the host, and one for the namespace of the network.
     /// </summary>
-    public (IPNetwork Range, IPAddress Here, IPAddress There) GetUplinkAddresses(OverlayNetwork network, bool isIPv6)
+    internal (IPNetwork Range, IPAddress Here, IPAddress There) GetUplinkAddresses(OverlayNetwork network, bool isIPv6)
     {
         byte[] first = isIPv6
             ? [0xfd, .. SHA256.HashData(Encoding.UTF8.GetBytes(desired.Owner)).AsSpan(0, 5), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]

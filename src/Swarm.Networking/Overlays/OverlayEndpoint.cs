@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Text.Json.Serialization;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Overlays;
 

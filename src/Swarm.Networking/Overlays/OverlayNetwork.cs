@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 
 namespace Swarm.Networking.Overlays;
@@ -80,10 +82,14 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     /// The settings with which tasks on all hosts see the addresses of the clients of <see cref="Ports"/>. Null if they see the balancer's
     /// address. Ignored on a host with a <see cref="HostNetworking.ClientAddressProblem"/>.
     /// </summary>
-    internal KeptAddresses? KeptAddresses { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public KeptAddresses? KeptAddresses { get; init; }
 
     /// <summary>Whether the network has a pair of links to the host.</summary>
-    internal bool IsLinkedToHost => HasUplink || Ports.Count > 0;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsLinkedToHost => HasUplink || Ports.Count > 0;
 
     /// <summary>Whether the network has a tunnel to other hosts. False if the tunnel must be encrypted, but encryption failed.</summary>
     internal bool HasTunnel { get; init; } = true;

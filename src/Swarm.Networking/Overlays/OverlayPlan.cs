@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
@@ -10,9 +11,10 @@ using System.Text;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
+using Swarm.Networking.Overlays;
 using Swarm.Networking.State;
 
-namespace Swarm.Networking.Overlays;
+namespace Swarm.Networking.Internal;
 
 /// <summary>
 /// Computes the desired state of the kernel from the overlay networks of a host. Does no I/O. Caches the entries of services, so unchanged
@@ -25,7 +27,8 @@ namespace Swarm.Networking.Overlays;
 /// </remarks>
 /// <param name="hasIpvs">Whether IPVS balances connections.</param>
 /// <param name="idleTimeout">How long TCP connections without packets continue to work. Default: as configured in the kernel.</param>
-internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 {
     internal const string Bridge = "br0";
 
@@ -39,20 +42,20 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     private readonly ConditionalWeakTable<OverlayService, KernelEntry[]> _direct = [];
 
     /// <summary>Gets the name of a network's link to the host.</summary>
-    public static string UplinkOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"up{network.Id}");
+    internal static string UplinkOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"up{network.Id}");
 
     /// <summary>Gets the name of a network's tunnel.</summary>
-    public static string TunnelOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"vx{network.Id}");
+    internal static string TunnelOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"vx{network.Id}");
 
     /// <summary>
     /// Gets the name of a network's namespace. It depends on no other network: a network can be created again while containers still use the
     /// former one with the same name.
     /// </summary>
-    public static string SandboxOf(string owner, OverlayNetwork network) =>
+    internal static string SandboxOf(string owner, OverlayNetwork network) =>
         string.Create(CultureInfo.InvariantCulture, $"{ManagedNamespaces.PrefixOf(owner)}{network.Name}.{network.Id}");
 
     /// <summary>Gets the names of all namespaces in the desired state, except the host's namespace.</summary>
-    public static IReadOnlyCollection<string> NamespacesOf(HostNetworks desired) =>
+    internal static IReadOnlyCollection<string> NamespacesOf(HostNetworks desired) =>
         desired
             .Networks.SelectMany(n =>
                 n.Endpoints.Select(static e => e.Namespace).Where(static s => s.Length > 0).Prepend(SandboxOf(desired.Owner, n))
@@ -63,7 +66,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// Gets the setting with the time after which the kernel stops to track TCP connections without packets. A longer time is also
     /// accepted.
     /// </summary>
-    public static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout) =>
+    internal static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout) =>
         idleTimeout == default
             ? []
             :
@@ -79,7 +82,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// Computes the plans for all namespaces. The namespaces of networks come first, because links to the host and to tasks are created
     /// there.
     /// </summary>
-    public IReadOnlyList<NamespacePlan> CreatePlans(
+    internal IReadOnlyList<NamespacePlan> CreatePlans(
         HostNetworks desired,
         TaskDnsServers? names = null,
         (bool IPv4, bool IPv6) isForwardingRestricted = default
@@ -132,7 +135,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// <summary>
     /// Computes a link address from the IP addresses of a task. The result is the same on all hosts, in any order of the addresses.
     /// </summary>
-    internal static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
+    public static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
     {
         // The first byte marks a locally administered address. The last four bytes are unique within a network.
         byte[] bytes = (

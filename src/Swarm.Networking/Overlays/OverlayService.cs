@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 
 namespace Swarm.Networking.Overlays;
@@ -27,11 +28,17 @@ public sealed record OverlayService(string Name, IReadOnlyList<IPAddress> Virtua
     public TimeSpan Persistence { get; init; }
 
     /// <summary>Identifies the service in all networks. Up to 50 letters and digits. Needed to count connections, and to let clients wait.</summary>
-    internal string Id { get; init; } = "";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string Id { get; init; } = "";
 
     /// <summary>Whether clients wait while no task gets connections. The host reports the clients of such a service.</summary>
-    internal bool IsOnDemand { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsOnDemand { get; init; }
 
     /// <summary>Whether new clients of a service with <see cref="IsOnDemand"/> wait, although it has tasks. Open connections continue.</summary>
-    internal bool IsClosed { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsClosed { get; init; }
 }

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.State;
 

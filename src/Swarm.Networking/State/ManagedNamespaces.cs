@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 
 namespace Swarm.Networking.State;

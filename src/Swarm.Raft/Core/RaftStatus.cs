@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft;
 
 /// <summary>The status of a member at one moment. Immutable.</summary>
@@ -32,5 +34,7 @@ public sealed record RaftStatus
     public IReadOnlyList<MemberStatus> Members { get; internal init; } = [];
 
     /// <summary>Gets the term of the last entry in the log.</summary>
-    internal ulong LastTerm { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ulong LastTerm { get; init; }
 }

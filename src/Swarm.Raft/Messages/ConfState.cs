@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft;
 
 /// <summary>
@@ -68,9 +70,13 @@ public sealed class ConfState : IEquatable<ConfState>
     /// <summary>Gets all members, sorted: the voters of both halves and the learners.</summary>
     internal ulong[] AllIds() => [.. _voters.Concat(_votersOutgoing).Concat(_learners).Concat(_learnersNext).Distinct().Order()];
 
-    internal bool IsVoter(ulong id) => Contains(_voters, id) || Contains(_votersOutgoing, id);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsVoter(ulong id) => Contains(_voters, id) || Contains(_votersOutgoing, id);
 
-    internal bool IsLearner(ulong id) => Contains(_learners, id);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsLearner(ulong id) => Contains(_learners, id);
 
     internal bool IsMember(ulong id) => IsVoter(id) || IsLearner(id);
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft;
+using System.ComponentModel;
+
+namespace Swarm.Raft.Internal;
 
 /// <summary>
 /// The rules by which a leader changes its group without blocking it (thesis §4.2). The managers of a cluster and <c>RaftGroup</c> use the same
@@ -9,24 +11,28 @@ namespace Swarm.Raft;
 /// A new member is a learner until it <see cref="CanVote"/>. A majority of the <see cref="VotersAfter"/> a change must first store a new entry
 /// (<see cref="RaftNode.IsStoredByMajorityAsync"/>). A leader transfers its leadership before it is removed (<see cref="FindSuccessor"/>).
 /// </remarks>
-internal static class MembershipRules
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class MembershipRules
 {
     /// <summary>The default number of committed entries that a new voter may miss.</summary>
     internal const ulong MaxMissingEntries = 100;
 
     /// <summary>Returns whether a member responded recently. This is still true for a member that has just failed.</summary>
-    internal static bool IsActive(RaftStatus status, ulong id) => Find(status, id).RecentActive;
+    public static bool IsActive(RaftStatus status, ulong id) => Find(status, id).RecentActive;
 
-    internal static bool IsMajorityActive(RaftStatus status, ulong[] voters) =>
+    /// <summary>Gets whether a quorum of these voters is active.</summary>
+    public static bool IsMajorityActive(RaftStatus status, ulong[] voters) =>
         2 * voters.Count(id => id == status.Id || IsActive(status, id)) > voters.Length;
 
     /// <summary>Returns whether a learner runs and has received the log. Otherwise the group could wait for it as a voter.</summary>
-    internal static bool CanVote(RaftStatus status, ulong id, ulong maxMissingEntries = MaxMissingEntries) =>
+    public static bool CanVote(RaftStatus status, ulong id, ulong maxMissingEntries = MaxMissingEntries) =>
         IsActive(status, id) && HasLog(status, id, maxMissingEntries);
 
-    internal static bool IsLastVoter(RaftStatus status, ulong id) => status.Configuration.Voters is [var only] && only == id;
+    /// <summary>Gets whether a member is the only voter.</summary>
+    public static bool IsLastVoter(RaftStatus status, ulong id) => status.Configuration.Voters is [var only] && only == id;
 
-    internal static ulong[] VotersAfter(RaftStatus status, ConfChangeType change, ulong id) =>
+    /// <summary>Gets the voters that the group would have after a change.</summary>
+    public static ulong[] VotersAfter(RaftStatus status, ConfChangeType change, ulong id) =>
         change switch
         {
             ConfChangeType.AddNode => [.. status.Configuration.Voters.Union([id])],
@@ -35,7 +41,7 @@ internal static class MembershipRules
         };
 
     /// <summary>Finds the active voter with the most entries, except the leader. Returns 0 if there is none.</summary>
-    internal static ulong FindSuccessor(RaftStatus status) =>
+    public static ulong FindSuccessor(RaftStatus status) =>
         status
             .Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner)
             .OrderByDescending(static m => m.Match)
@@ -48,7 +54,7 @@ internal static class MembershipRules
     /// <param name="lost">The memberships that it replaces.</param>
     /// <param name="address">The data of the program about the new member.</param>
     /// <returns>The change; null if there is nothing to do now.</returns>
-    internal static ConfChangeV2? Replace(RaftStatus status, ulong id, IEnumerable<ulong> lost, ReadOnlyMemory<byte> address)
+    public static ConfChangeV2? Replace(RaftStatus status, ulong id, IEnumerable<ulong> lost, ReadOnlyMemory<byte> address)
     {
         if (status.SoftState.Role != RaftRole.Leader || status.Configuration.IsJoint)
         {

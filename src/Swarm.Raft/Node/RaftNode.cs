@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
 using System.Globalization;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 

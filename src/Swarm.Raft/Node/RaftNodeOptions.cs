@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft;
 
 /// <summary>Options for a <see cref="RaftNode"/>. They are read once, when the member is created.</summary>
@@ -45,7 +47,9 @@ public sealed class RaftNodeOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    internal void Validate()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
     {
         ArgumentNullException.ThrowIfNull(Core);
         Core.Validate();

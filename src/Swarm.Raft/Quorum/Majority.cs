@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft;
+using System.ComponentModel;
+
+namespace Swarm.Raft.Internal;
 
 /// <summary>
 /// Calculates the decisions of a majority of voters. A joint configuration needs a majority of each half (paper §5.2, §5.3, §6).
 /// </summary>
-internal static class Majority
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class Majority
 {
     private const int OnStack = 16;
 
@@ -13,7 +16,7 @@ internal static class Majority
         Math.Min(Reached(configuration.Incoming, reached), Reached(configuration.Outgoing, reached));
 
     /// <summary>Gets the result of a vote from the vote of each voter; null for a voter that did not respond.</summary>
-    internal static VoteResult Vote(ConfState configuration, Func<ulong, bool?> said)
+    public static VoteResult Vote(ConfState configuration, Func<ulong, bool?> said)
     {
         VoteResult incoming = Vote(configuration.Incoming, said);
         VoteResult outgoing = Vote(configuration.Outgoing, said);
@@ -62,17 +65,4 @@ internal static class Majority
             : yes + open >= needed ? VoteResult.Pending
             : VoteResult.Lost;
     }
-}
-
-/// <summary>The result of a vote.</summary>
-internal enum VoteResult : byte
-{
-    /// <summary>Neither side has a majority yet.</summary>
-    Pending,
-
-    /// <summary>A majority is no longer possible.</summary>
-    Lost,
-
-    /// <summary>A majority granted its vote.</summary>
-    Won,
 }

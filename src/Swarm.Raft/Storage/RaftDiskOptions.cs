@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft.Storage;
 
 /// <summary>
@@ -11,7 +13,9 @@ public sealed class RaftDiskOptions
     internal const int MinSegmentBytes = 64 * 1024;
 
     /// <summary>The maximum number of old snapshots to keep: 100.</summary>
-    internal const int MaxKeepOldSnapshots = 100;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int MaxKeepOldSnapshots = 100;
 
     private const int MaxSegmentBytes = 1024 * 1024 * 1024;
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft.Storage;
 
 /// <summary>The content of a disk when it was opened. Immutable.</summary>
@@ -23,7 +25,9 @@ public sealed class RaftRecovery
     public bool IsNew { get; internal init; }
 
     /// <summary>Gets whether the directory contained no segment.</summary>
-    internal bool HasNoFiles { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HasNoFiles { get; init; }
 
     /// <summary>
     /// Gets the segment whose incomplete end was truncated; null if there was none. Usually, the truncated data was being written during a

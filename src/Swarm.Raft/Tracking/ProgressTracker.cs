@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Internal;
+
 namespace Swarm.Raft;
 
 /// <summary>The configuration, and the information about each member, sorted by id.</summary>

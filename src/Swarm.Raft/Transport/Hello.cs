@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text;
-using Swarm.Raft.Storage;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 
@@ -31,15 +31,15 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         (byte[] group, byte[] address) = (Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(Address));
         byte[] encoded = new byte[4 + 1 + 1 + 8 + 8 + 4 + group.Length + 4 + address.Length];
         var to = new SpanWriter(encoded);
-        to.UInt32(Magic);
-        to.Byte(Version);
-        to.Byte((byte)Kind);
-        to.UInt64(From);
-        to.UInt64(To);
-        to.UInt32((uint)group.Length);
-        to.Bytes(group);
-        to.UInt32((uint)address.Length);
-        to.Bytes(address);
+        to.WriteUInt32(Magic);
+        to.WriteByte(Version);
+        to.WriteByte((byte)Kind);
+        to.WriteUInt64(From);
+        to.WriteUInt64(To);
+        to.WriteUInt32((uint)group.Length);
+        to.WriteBytes(group);
+        to.WriteUInt32((uint)address.Length);
+        to.WriteBytes(address);
         return encoded;
     }
 
@@ -47,21 +47,21 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
     internal static Hello Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);
-        if (from.UInt32() != Magic)
+        if (from.ReadUInt32() != Magic)
         {
             throw new FormatException("The other side is not a member of a Swarm.Raft group.");
         }
 
-        if (from.Byte() is var version && version != Version)
+        if (from.ReadByte() is var version && version != Version)
         {
             throw new FormatException(
                 $"The other member uses version {version} of the connection, but this member supports only version {Version}."
             );
         }
 
-        var kind = (ConnectionKind)from.Byte();
-        (ulong sender, ulong receiver) = (from.UInt64(), from.UInt64());
-        string name = Encoding.UTF8.GetString(from.Bytes().Span);
+        var kind = (ConnectionKind)from.ReadByte();
+        (ulong sender, ulong receiver) = (from.ReadUInt64(), from.ReadUInt64());
+        string name = Encoding.UTF8.GetString(from.ReadBytes().Span);
         int mark = name.LastIndexOf(HistoryMark);
         ulong history = 0;
         if (mark >= 0 && ulong.TryParse(name.AsSpan(mark + 1), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out history))
@@ -69,7 +69,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
             name = name[..mark];
         }
 
-        var hello = new Hello(kind, name, history, sender, receiver, Encoding.UTF8.GetString(from.Bytes().Span));
+        var hello = new Hello(kind, name, history, sender, receiver, Encoding.UTF8.GetString(from.ReadBytes().Span));
         from.End();
         return Enum.IsDefined(kind)
             ? hello

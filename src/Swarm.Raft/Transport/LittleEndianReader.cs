@@ -1,34 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 
-namespace Swarm.Raft;
+namespace Swarm.Raft.Internal;
 
 /// <summary>
 /// Reads little-endian numbers and bytes from data that another process sent. Each error is a <see cref="FormatException"/>. A count is
 /// checked against the remaining data before anything is allocated.
 /// </summary>
-internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
 {
     private int _at;
 
-    internal byte Byte() => Take(1).Span[0];
+    /// <summary>Reads one byte.</summary>
+    public byte ReadByte() => Take(1).Span[0];
 
-    internal uint UInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4).Span);
+    /// <summary>Reads four bytes.</summary>
+    public uint ReadUInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4).Span);
 
-    internal ulong UInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8).Span);
+    /// <summary>Reads eight bytes.</summary>
+    public ulong ReadUInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8).Span);
 
     /// <summary>Reads a length and this number of bytes. They are not copied.</summary>
-    internal ReadOnlyMemory<byte> Bytes() => Take(Count(1));
+    public ReadOnlyMemory<byte> ReadBytes() => Take(ReadCount(1));
 
     /// <summary>Reads a list of member ids, in ascending order.</summary>
-    internal ulong[] Ids()
+    internal ulong[] ReadIds()
     {
-        int count = Count(8);
+        int count = ReadCount(8);
         ulong[] ids = count == 0 ? [] : new ulong[count];
         ulong last = 0;
         for (int i = 0; i < ids.Length; i++)
         {
-            ulong id = UInt64();
+            ulong id = ReadUInt64();
             ids[i] =
                 id > last
                     ? id
@@ -40,9 +45,9 @@ internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
     }
 
     /// <summary>Reads a number of items. Each item needs at least the given number of bytes.</summary>
-    internal int Count(int itemBytes)
+    public int ReadCount(int itemBytes)
     {
-        uint count = UInt32();
+        uint count = ReadUInt32();
         return count <= (data.Length - _at) / itemBytes
             ? (int)count
             : throw new FormatException(
@@ -50,7 +55,8 @@ internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
             );
     }
 
-    internal readonly void End()
+    /// <summary>Checks that all bytes were read.</summary>
+    public readonly void End()
     {
         if (_at != data.Length)
         {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
-using Swarm.Raft.Storage;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 
@@ -59,42 +59,42 @@ public static class RaftMessageCodec
         }
 
         var to = new SpanWriter(output.GetSpan((int)size));
-        to.Byte(Version);
-        to.Byte((byte)message.Type);
-        to.Byte(
+        to.WriteByte(Version);
+        to.WriteByte((byte)message.Type);
+        to.WriteByte(
             (byte)(
                 (message.Reject ? Reject : 0)
                 | (message.Snapshot is null ? 0 : HasSnapshot)
                 | (message.Snapshot is { Configuration.AutoLeave: true } ? AutoLeave : 0)
             )
         );
-        to.UInt64(message.To);
-        to.UInt64(message.From);
-        to.UInt64(message.Term);
-        to.UInt64(message.LogTerm);
-        to.UInt64(message.Index);
-        to.UInt64(message.Commit);
-        to.UInt64(message.RejectHint);
-        to.UInt32((uint)message.Context.Length);
-        to.Bytes(message.Context.Span);
+        to.WriteUInt64(message.To);
+        to.WriteUInt64(message.From);
+        to.WriteUInt64(message.Term);
+        to.WriteUInt64(message.LogTerm);
+        to.WriteUInt64(message.Index);
+        to.WriteUInt64(message.Commit);
+        to.WriteUInt64(message.RejectHint);
+        to.WriteUInt32((uint)message.Context.Length);
+        to.WriteBytes(message.Context.Span);
         if (message.Snapshot is { } snapshot)
         {
-            to.UInt64(snapshot.Index);
-            to.UInt64(snapshot.Term);
+            to.WriteUInt64(snapshot.Index);
+            to.WriteUInt64(snapshot.Term);
             Write(ref to, snapshot.Configuration.Voters);
             Write(ref to, snapshot.Configuration.Learners);
             Write(ref to, snapshot.Configuration.VotersOutgoing);
             Write(ref to, snapshot.Configuration.LearnersNext);
         }
 
-        to.UInt32((uint)message.Entries.Length);
+        to.WriteUInt32((uint)message.Entries.Length);
         foreach (ref readonly LogEntry entry in message.Entries.Span)
         {
-            to.UInt64(entry.Term);
-            to.UInt64(entry.Index);
-            to.Byte((byte)entry.Type);
-            to.UInt32((uint)entry.Data.Length);
-            to.Bytes(entry.Data.Span);
+            to.WriteUInt64(entry.Term);
+            to.WriteUInt64(entry.Index);
+            to.WriteByte((byte)entry.Type);
+            to.WriteUInt32((uint)entry.Data.Length);
+            to.WriteBytes(entry.Data.Span);
         }
 
         output.Advance((int)size);
@@ -111,7 +111,7 @@ public static class RaftMessageCodec
     public static RaftMessage Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);
-        if (from.Byte() is var version && version != Version)
+        if (from.ReadByte() is var version && version != Version)
         {
             throw new FormatException(
                 $"A Raft message has version {version}, but this program supports only version {Version}. "
@@ -119,8 +119,8 @@ public static class RaftMessageCodec
             );
         }
 
-        byte type = from.Byte();
-        byte flags = from.Byte();
+        byte type = from.ReadByte();
+        byte flags = from.ReadByte();
         if (
             !Enum.IsDefined((MessageType)type)
             || flags > (Reject | HasSnapshot | AutoLeave)
@@ -134,14 +134,14 @@ public static class RaftMessageCodec
         {
             Type = (MessageType)type,
             Reject = (flags & Reject) != 0,
-            To = from.UInt64(),
-            From = from.UInt64(),
-            Term = from.UInt64(),
-            LogTerm = from.UInt64(),
-            Index = from.UInt64(),
-            Commit = from.UInt64(),
-            RejectHint = from.UInt64(),
-            Context = from.Bytes(),
+            To = from.ReadUInt64(),
+            From = from.ReadUInt64(),
+            Term = from.ReadUInt64(),
+            LogTerm = from.ReadUInt64(),
+            Index = from.ReadUInt64(),
+            Commit = from.ReadUInt64(),
+            RejectHint = from.ReadUInt64(),
+            Context = from.ReadBytes(),
             Snapshot = (flags & HasSnapshot) != 0 ? ReadSnapshot(ref from, (flags & AutoLeave) != 0) : null,
             Entries = ReadEntries(ref from),
         };
@@ -151,20 +151,24 @@ public static class RaftMessageCodec
 
     private static SnapshotMetadata ReadSnapshot(ref LittleEndianReader from, bool autoLeave)
     {
-        (ulong index, ulong term) = (from.UInt64(), from.UInt64());
-        return new SnapshotMetadata(index, term, ConfState.FromSorted(from.Ids(), from.Ids(), from.Ids(), from.Ids(), autoLeave));
+        (ulong index, ulong term) = (from.ReadUInt64(), from.ReadUInt64());
+        return new SnapshotMetadata(
+            index,
+            term,
+            ConfState.FromSorted(from.ReadIds(), from.ReadIds(), from.ReadIds(), from.ReadIds(), autoLeave)
+        );
     }
 
     private static LogEntry[] ReadEntries(ref LittleEndianReader from)
     {
-        int count = from.Count(EntryBytes);
+        int count = from.ReadCount(EntryBytes);
         LogEntry[] entries = count == 0 ? [] : new LogEntry[count];
         for (int i = 0; i < entries.Length; i++)
         {
-            (ulong term, ulong index, byte type) = (from.UInt64(), from.UInt64(), from.Byte());
+            (ulong term, ulong index, byte type) = (from.ReadUInt64(), from.ReadUInt64(), from.ReadByte());
             entries[i] =
                 type <= (byte)EntryType.ConfChangeV2
-                    ? new LogEntry(term, index, from.Bytes(), (EntryType)type)
+                    ? new LogEntry(term, index, from.ReadBytes(), (EntryType)type)
                     : throw new FormatException($"Entry {index} in a Raft message has the unknown type {type}.");
         }
 
@@ -173,10 +177,10 @@ public static class RaftMessageCodec
 
     private static void Write(ref SpanWriter to, IReadOnlyList<ulong> ids)
     {
-        to.UInt32((uint)ids.Count);
+        to.WriteUInt32((uint)ids.Count);
         foreach (ulong id in ids)
         {
-            to.UInt64(id);
+            to.WriteUInt64(id);
         }
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 
 namespace Swarm.Raft;
@@ -161,7 +162,9 @@ public sealed partial class TcpRaftTransport
     }
 
     /// <summary>Gets the addresses of the members that connected to this member.</summary>
-    internal IReadOnlyList<string> Callers
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IReadOnlyList<string> Callers
     {
         get
         {
@@ -175,18 +178,24 @@ public sealed partial class TcpRaftTransport
     /// <summary>Starts to listen, and responds only to requests for reports. <see cref="Start"/> then adds everything else.</summary>
     /// <param name="respond">Responds to <see cref="AskAsync"/>.</param>
     /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
-    internal void Open(Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> respond)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Open(Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> respond)
     {
         _onReport = respond;
         Listen();
     }
 
     /// <summary>Sets the identity of this member. Call this before <see cref="Start"/>.</summary>
-    internal void Identify(ulong id, ulong history) => Options = Options with { Id = id, History = history };
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Identify(ulong id, ulong history) => Options = Options with { Id = id, History = history };
 
     /// <summary>Sends a request for a report to an address.</summary>
     /// <returns>The response; null if nobody responds there.</returns>
-    internal async Task<ReadOnlyMemory<byte>?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public async Task<ReadOnlyMemory<byte>?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _stop.Token);
         limit.CancelAfter(Options.Timeout);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 
@@ -73,7 +74,9 @@ public sealed record TcpRaftTransportOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is not valid. The message contains its name.</exception>
-    internal void Validate()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Validate()
     {
         Check(Group is { Length: >= 1 and <= 256 }, nameof(Group), "must have 1 to 256 characters");
         Check(Id != 0, nameof(Id), "must not be 0");

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Server interceptor that identifies the caller and rejects callers that may not call the method. The service reads the identity of the
@@ -15,8 +16,10 @@ namespace Swarm.Rpc;
 /// A manager that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
 /// Thread-safe.
 /// </remarks>
-internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
 {
+    /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request,
         ServerCallContext context,
@@ -27,12 +30,14 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         return continuation(request, context);
     }
 
+    /// <inheritdoc/>
     public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
         ClientStreamingServerMethod<TRequest, TResponse> continuation
     ) => continuation(CheckRequests(requestStream, Authorize(context), context), context);
 
+    /// <inheritdoc/>
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
@@ -40,6 +45,7 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         ServerStreamingServerMethod<TRequest, TResponse> continuation
     ) => continuation(request, CheckResponses(responseStream, Authorize(context), context), context);
 
+    /// <inheritdoc/>
     public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,

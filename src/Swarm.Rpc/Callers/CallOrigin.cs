@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// The tool and the user for which a program makes a call. The program sends both as metadata. They are only as reliable as this program,
@@ -10,7 +11,8 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="Tool">The tool, for example "dashboard". Empty if there is none.</param>
 /// <param name="User">The name of the user in this tool. Empty if there is none.</param>
-internal sealed record CallOrigin(string Tool, string User = "")
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record CallOrigin(string Tool, string User = "")
 {
     private const string ToolHeader = "swarm-tool";
     private const string UserHeader = "swarm-user";

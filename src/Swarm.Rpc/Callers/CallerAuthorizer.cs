@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Identifies callers and decides which methods they may call. Thread-safe.</summary>
-internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
     private const string Revoked = "this client was revoked. Request a new client file from an administrator of the cluster";
 
@@ -41,7 +42,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
 
     /// <summary>Identifies the caller of a method. For a forwarded call, this is the original caller.</summary>
     /// <exception cref="RpcException">PermissionDenied: the caller may not call the method.</exception>
-    public CallerIdentity AuthorizeCall(PeerIdentity peer, string method, Metadata headers)
+    internal CallerIdentity AuthorizeCall(PeerIdentity peer, string method, Metadata headers)
     {
         NodeCredentials? own = credentials.Current;
         if (peer.IsLocal)
@@ -100,7 +101,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     /// PermissionDenied: the client was revoked, its certificate has expired, or the cluster no longer allows clients on workers.
     /// Unavailable: clients on workers may now only read. A new call has the new role.
     /// </exception>
-    public void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
+    internal void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
     {
         bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
         CallerRole role = isWorker ? rules.WorkerClientRole(client.NodeId) : client.Role;
@@ -130,7 +131,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     /// <summary>Checks whether a node may still send messages in an open call.</summary>
     /// <returns>The new identity of a member of the consensus that was demoted during the call. Otherwise null.</returns>
     /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster.</exception>
-    public CallerIdentity? CheckOpenCallOfNode(CallerIdentity node, PeerIdentity peer, string method)
+    internal CallerIdentity? CheckOpenCallOfNode(CallerIdentity node, PeerIdentity peer, string method)
     {
         if (node.IsLocal)
         {
@@ -146,7 +147,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     }
 
     /// <summary>Gets the nodes that must stay managers while a call is open: the node that forwards it, and a caller that needs this role.</summary>
-    public string[] FindRequiredManagers(CallerIdentity caller, string method)
+    internal string[] FindRequiredManagers(CallerIdentity caller, string method)
     {
         if (caller.IsLocal || IsConsensus(method))
         {
@@ -160,7 +161,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
 
     /// <summary>Checks that nodes were neither demoted nor removed.</summary>
     /// <exception cref="RpcException">Unavailable: a node is no longer a manager. A new call has its new role.</exception>
-    public void RequireManagers(string[] nodeIds)
+    internal void RequireManagers(string[] nodeIds)
     {
         foreach (string nodeId in nodeIds)
         {

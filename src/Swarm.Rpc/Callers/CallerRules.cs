@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
@@ -41,11 +42,15 @@ public abstract class CallerRules
     public Func<string, AllowedCallers> Roles { get; set; } = MethodRoles.Of;
 
     /// <summary>Gets or sets the action that receives the subject of a certificate that the server does not trust. Anybody can forge it.</summary>
-    internal Action<CertificateSubject> CertificateRejected { get; set; } = static _ => { };
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<CertificateSubject> CertificateRejected { get; set; } = static _ => { };
 
     /// <summary>
     /// Gets or sets the function that checks whether the certificate of a peer is newer than what this manager knows about its node. The node
     /// can then have been promoted while this manager was off.
     /// </summary>
-    internal Func<PeerIdentity, bool> HasNewerCertificate { get; set; } = static _ => false;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Func<PeerIdentity, bool> HasNewerCertificate { get; set; } = static _ => false;
 }

@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Net;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Closes connections when there are too many of one kind. A <see cref="ConnectionLimiter"/> selects them. Thread-safe.</summary>
 /// <param name="max">The maximum number of connections.</param>
-internal sealed class ConnectionQuota(int max)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ConnectionQuota(int max)
 {
     private readonly Lock _gate = new();
     private readonly ConnectionLimiter _limiter = new(max);
@@ -38,7 +40,7 @@ internal sealed class ConnectionQuota(int max)
     /// Gets a number for the machine or site of a peer: its IPv4 address, or the first 64 bits of its IPv6 address. One site can use all
     /// IPv6 addresses with the same first 64 bits.
     /// </summary>
-    public static ulong SourceOf(EndPoint? endPoint)
+    internal static ulong SourceOf(EndPoint? endPoint)
     {
         if (endPoint is not IPEndPoint { Address: { } address })
         {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
-using Swarm.Security;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// The identity of the original caller of a forwarded call. A manager that forwards a call to the leader sends it as metadata, with the
@@ -10,7 +10,8 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="Subject">The subject of the original caller's certificate. Null if that caller has no certificate.</param>
 /// <param name="RemoteAddress">The address of the original caller.</param>
-internal sealed record ForwardedIdentity(CertificateSubject? Subject, string RemoteAddress)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ForwardedIdentity(CertificateSubject? Subject, string RemoteAddress)
 {
     private const string Marker = "forwarded_cert";
     private const string Name = "forwarded_cert_cn";
@@ -21,7 +22,7 @@ internal sealed record ForwardedIdentity(CertificateSubject? Subject, string Rem
     private const string Redirect = "redirect";
 
     /// <summary>Gets the digest of the original caller's certificate. SwarmKit does not send it, so it can be empty.</summary>
-    public string CertificateDigest { get; init; } = "";
+    internal string CertificateDigest { get; init; } = "";
 
     /// <summary>Creates the metadata for a forwarded call.</summary>
     /// <param name="caller">
@@ -73,7 +74,7 @@ internal sealed record ForwardedIdentity(CertificateSubject? Subject, string Rem
     /// <param name="headers">The headers of the call.</param>
     /// <param name="identity">The identity of the original caller.</param>
     /// <returns>False if the headers contain no identity. The sender then made the call itself.</returns>
-    public static bool TryRead(Metadata headers, out ForwardedIdentity identity)
+    internal static bool TryRead(Metadata headers, out ForwardedIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(headers);
         identity = new ForwardedIdentity(null, headers.GetValue(Address) ?? "");

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Security;
+using System.ComponentModel;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// The identity of a caller. If a manager forwarded the call, this is the identity of the original caller, not of the manager. Immutable.
 /// </summary>
-internal interface ICallerIdentity
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface ICallerIdentity
 {
+    /// <summary>Gets the role of the caller.</summary>
     CallerRole Role { get; }
 
     /// <summary>Gets the id of the node or of the client. Empty for a caller without a certificate.</summary>

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Divides the files that this process may open among its listeners. Each connection is a file. Without free files, a manager cannot write
 /// its log, and .NET cannot start a thread. So all listeners that strangers reach get at most three quarters together. Thread-safe.
 /// </summary>
-internal static class OpenFiles
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class OpenFiles
 {
     private const string LinuxLimits = "/proc/self/limits";
     private const string LinuxName = "Max open files";
@@ -16,7 +18,7 @@ internal static class OpenFiles
     private const int UsualLimit = 10_240;
 
     /// <summary>Gets the number of files that this process may open.</summary>
-    public static int Limit { get; } = ReadLimit();
+    internal static int Limit { get; } = ReadLimit();
 
     /// <summary>Gets the maximum number of clients of a gateway. It can have the same number of connections to tasks.</summary>
     public static int ForGateway => Limit / 4;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Security;
+using System.ComponentModel;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// The identity of the other side of a connection, as the transport reports it. It says nothing about the permissions of the peer.
@@ -13,7 +13,8 @@ namespace Swarm.Rpc;
 /// <param name="NotAfter">The expiry time of that certificate.</param>
 /// <param name="RemoteAddress">IP:PORT or a host name. Empty if it is unknown.</param>
 /// <param name="IsLocal">True if the connection came over the control socket or from this process.</param>
-internal sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset NotAfter, string RemoteAddress, bool IsLocal = false)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset NotAfter, string RemoteAddress, bool IsLocal = false)
 {
     /// <summary>
     /// Gets the digest of the certificate, from <see cref="PemCertificates.GetDigest"/>. Empty for a peer without a certificate.

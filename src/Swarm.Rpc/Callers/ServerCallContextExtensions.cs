@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Extension methods that give services the identity of the caller.</summary>
-internal static class ServerCallContextExtensions
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ServerCallContextExtensions
 {
     private static readonly object Key = new();
 
@@ -26,7 +28,7 @@ internal static class ServerCallContextExtensions
         context.UserState.TryGetValue(Key, out object? caller) ? (ICallerIdentity)caller : null;
 
     /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
-    public static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
+    internal static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
     {
         ArgumentNullException.ThrowIfNull(context);
         context.UserState[Key] = caller;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Grpc.Core;
 
@@ -30,7 +31,9 @@ public static class EarlierState
     /// <summary>Checks whether the caller accepts an earlier state.</summary>
     /// <param name="headers">The headers of the call.</param>
     /// <returns>True if the caller accepts it.</returns>
-    internal static bool IsAccepted(Metadata headers)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsAccepted(Metadata headers)
     {
         ArgumentNullException.ThrowIfNull(headers);
         return headers.Get(AcceptHeader) is not null;

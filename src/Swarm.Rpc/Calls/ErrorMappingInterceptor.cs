@@ -1,21 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Server interceptor that converts exceptions of a service into gRPC statuses. Unexpected exceptions become Internal: their details are
 /// logged, but not sent to the caller.
 /// </summary>
 /// <param name="logger">Receives the details of unexpected exceptions.</param>
-internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
+    /// <inheritdoc/>
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request,
         ServerCallContext context,
@@ -32,6 +35,7 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
+    /// <inheritdoc/>
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
@@ -53,6 +57,7 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
+    /// <inheritdoc/>
     public override async Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
@@ -70,6 +75,7 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
+    /// <inheritdoc/>
     public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,

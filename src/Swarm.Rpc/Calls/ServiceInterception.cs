@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Adds interceptors to a service. They work with every transport.</summary>
-internal static class ServiceInterception
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ServiceInterception
 {
     /// <summary>Creates a service definition whose calls pass through interceptors first.</summary>
     /// <param name="service">The service.</param>

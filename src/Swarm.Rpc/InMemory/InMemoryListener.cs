@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.InMemory;
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Rpc.InMemory;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// A network inside the process, with hosts, listeners and connections. It supports the same calls as TLS connections: all four kinds of
@@ -14,7 +15,8 @@ namespace Swarm.Rpc;
 /// All code runs in the mailboxes of the hosts and uses their clocks. It never uses the thread pool by itself. So a simulation with the
 /// same seed produces the same run. Thread-safe.
 /// </remarks>
-internal sealed class InMemoryNetwork
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class InMemoryNetwork
 {
     /// <summary>The address of a listener that accepts calls at each address of its host.</summary>
     internal const string AllAddresses = "0.0.0.0";
@@ -44,7 +46,7 @@ internal sealed class InMemoryNetwork
     public InMemoryHost AddHost(string name, Mailbox mailbox) => new(this, name, mailbox);
 
     /// <summary>Breaks all connections between two hosts. Open calls fail with Unavailable on both sides.</summary>
-    public void Break(string host, string other)
+    internal void Break(string host, string other)
     {
         foreach (InMemoryLink link in LinksOf(host))
         {

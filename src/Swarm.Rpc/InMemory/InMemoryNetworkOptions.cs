@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
-using Swarm.Security;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Options for an <see cref="InMemoryNetwork"/>. Do not change them after the network is created.</summary>
-internal sealed class InMemoryNetworkOptions
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class InMemoryNetworkOptions
 {
     /// <summary>Gets or sets the policy that controls delay, loss and resets. Default: null, so everything arrives immediately.</summary>
     public ILinkPolicy? Policy { get; set; }
@@ -17,23 +18,23 @@ internal sealed class InMemoryNetworkOptions
     public CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
     /// <summary>Gets or sets the maximum size of a message to a server, in bytes. Default: 4 MiB.</summary>
-    public int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;
+    internal int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>Gets or sets the maximum size of a message from a server, in bytes. Default: 256 MiB, as on a real network.</summary>
-    public int MaxResponseSize { get; set; } = RpcClientOptions.MaxReceiveSize;
+    internal int MaxResponseSize { get; set; } = RpcClientOptions.MaxReceiveSize;
 
     /// <summary>
     /// Gets or sets how many messages of one stream can wait for their reader. If this limit is reached, the writer waits. Default: 32.
     /// </summary>
-    public int WindowMessages { get; set; } = 32;
+    internal int WindowMessages { get; set; } = 32;
 
     /// <summary>
     /// Gets or sets the maximum number of open calls on one connection. More calls are rejected with ResourceExhausted. Default: 1,000.
     /// </summary>
-    public int MaxCallsPerConnection { get; set; } = 1000;
+    internal int MaxCallsPerConnection { get; set; } = 1000;
 
-    /// <summary>Gets whether responses and <see cref="InMemory.DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
-    internal bool PassesObjects { get; init; }
+    /// <summary>Gets whether responses and <see cref="DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
+    public bool PassesObjects { get; init; }
 
     /// <summary>Gets the function that finds the host with a name or an IP address, for a calling host. Default: it finds none.</summary>
     internal Func<string, string, string?> FindHost { get; init; } = static (_, _) => null;

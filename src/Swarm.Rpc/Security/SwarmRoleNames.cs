@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>The names of roles in certificates. A client also uses them as the expected name of a server.</summary>
 public static class SwarmRoleNames

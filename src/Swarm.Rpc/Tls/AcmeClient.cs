@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Text;
+using System.ComponentModel;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
@@ -8,21 +9,17 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Rpc;
-
-/// <summary>The result of a request for a certificate.</summary>
-/// <param name="Pem">The certificate, its chain and its private key. Empty after a failure.</param>
-/// <param name="Error">The reason for the failure, and what to do. Empty after a success.</param>
-/// <param name="RetryAfter">The time during which the authority accepts no further request. Zero if it named none.</param>
-internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default);
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Requests one certificate with ACME (RFC 8555) and the challenge HTTP-01. Not thread-safe.</summary>
 /// <remarks>
 /// The response to a challenge is its token and the thumbprint of the account key. So gateways need only this thumbprint, and each of them
 /// can respond to each challenge.
 /// </remarks>
-internal sealed class AcmeClient : IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class AcmeClient : IDisposable
 {
     /// <summary>The first words of the error if the authority limits the requests.</summary>
     public const string LimitReached = "a limit of the authority is reached";
@@ -113,6 +110,7 @@ internal sealed class AcmeClient : IDisposable
         }
     }
 
+    /// <inheritdoc/>
     public void Dispose()
     {
         _http.Dispose();

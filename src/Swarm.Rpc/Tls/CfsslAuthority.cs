@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
+using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
@@ -7,10 +8,8 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Rpc.Tls;
-using Swarm.Security;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Requests certificates from servers with the API of CFSSL (<c>api/v1/cfssl/sign</c>), as SwarmKit does. The connection uses TLS with the
@@ -18,10 +17,11 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="credentials">Returns the current credentials of this node. If they are null, the request has no client certificate.</param>
 /// <param name="time">The clock for the validity of server certificates. Default: the system clock.</param>
-internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
 {
     /// <summary>The time limit for one request: 5 s, as in SwarmKit.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     // As in SwarmKit. The largest useful certificate has about 14 KiB.
     private const int MaxResponseBytes = 256 * 1024;
@@ -34,6 +34,7 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
+    /// <inheritdoc/>
     public async Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -44,6 +45,7 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
         _ = await SendAsync(request, address, rootPem, cancellationToken);
     }
 
+    /// <inheritdoc/>
     public async Task<ByteString> SignAsync(
         Uri address,
         ByteString rootPem,

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.ObjectModel;
+using System.ComponentModel;
 using System.Net.Security;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
@@ -7,14 +8,14 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Security;
 
-namespace Swarm.Rpc.Tls;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// The credentials of a node or client in the form that TLS needs. Each set of credentials is converted only once. Thread-safe.
 /// </summary>
-internal sealed class TlsMaterial
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class TlsMaterial
 {
     private static readonly ConditionalWeakTable<IPeerCredentials, TlsMaterial> Opened = [];
     private static readonly ConditionalWeakTable<ByteString, IReadOnlyList<X509Certificate2>> OpenedRoots = [];
@@ -53,10 +54,11 @@ internal sealed class TlsMaterial
     /// <summary>Gets the trusted root certificates.</summary>
     public IReadOnlyList<X509Certificate2> Roots { get; }
 
+    /// <summary>Gets the TLS objects for these credentials.</summary>
     public static TlsMaterial Of(IPeerCredentials credentials) =>
         Opened.GetValue(credentials, static c => new TlsMaterial(c, OperatingSystem.IsWindows()));
 
-    public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
+    internal static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
         {
             IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
             foreach (X509Certificate2 root in roots)

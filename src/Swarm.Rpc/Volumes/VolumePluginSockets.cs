@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Swarm.Core;
 
-namespace Swarm.Rpc;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Storage plugins that listen on Unix sockets, without TLS. File permissions protect the sockets. Each connection opens at the first call,
 /// and opens again after the plugin was restarted. Thread-safe.
 /// </summary>
-internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
 {
     private readonly SortedDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
 
@@ -35,8 +37,10 @@ internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         Names = [.. _channels.Keys];
     }
 
+    /// <inheritdoc/>
     public IReadOnlyList<string> Names { get; }
 
+    /// <inheritdoc/>
     public CallInvoker? Find(string name) => _channels.GetValueOrDefault(name)?.CreateCallInvoker();
 
     /// <summary>Closes all connections.</summary>

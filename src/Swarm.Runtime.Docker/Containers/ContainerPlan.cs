@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Secrets;
 using NodeDescription = Swarm.Api.NodeDescription;
 

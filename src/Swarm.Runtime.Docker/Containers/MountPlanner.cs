@@ -3,8 +3,6 @@
 using System.Globalization;
 using System.Text.Json;
 using Docker.DotNet.Models;
-using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using EngineBindOptions = Docker.DotNet.Models.BindOptions;
 using EngineDriver = Docker.DotNet.Models.Driver;

@@ -3,6 +3,7 @@
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Unix;
+using Swarm.Unix.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Containers;

@@ -7,6 +7,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Internal;
 
 namespace Swarm.Runtime.Docker.Engine;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using EngineDescription = Swarm.Api.EngineDescription;
 using GenericResource = Swarm.Api.GenericResource;
 using NodeDescription = Swarm.Api.NodeDescription;

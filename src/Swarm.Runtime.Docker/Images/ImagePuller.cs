@@ -2,10 +2,9 @@
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
-using Swarm.Runtime.Docker.Containers;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
-using RegistryCredentials = Swarm.Specs.RegistryCredentials;
+using RegistryCredentials = Swarm.Core.RegistryCredentials;
 
 namespace Swarm.Runtime.Docker.Images;
 

@@ -4,7 +4,7 @@ using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Networks;

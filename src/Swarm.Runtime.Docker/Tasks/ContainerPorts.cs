@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using PortConfig = Swarm.Api.PortConfig;
 using PortStatus = Swarm.Api.PortStatus;

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Logs;

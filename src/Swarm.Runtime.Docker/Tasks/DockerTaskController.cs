@@ -3,7 +3,6 @@ using System.Globalization;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Api;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// The secrets and configs of one task. Expands the data of secrets and configs that are templates. The data of other secrets and configs
@@ -14,7 +15,8 @@ namespace Swarm.Runtime;
 /// <param name="task">The task.</param>
 /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
 /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-internal sealed class TemplatedDependencies(
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class TemplatedDependencies(
     ITaskDependencies source,
     ClusterTask task,
     IEnumerable<string> environment,
@@ -41,8 +43,10 @@ internal sealed class TemplatedDependencies(
             : config;
     }
 
+    /// <inheritdoc/>
     public string? GetVolumePath(string id) => source.GetVolumePath(id);
 
+    /// <inheritdoc/>
     public ITaskNetworks Networks => source.Networks;
 
     /// <summary>Creates the template context for the environment variables of the task, which can contain secrets and configs.</summary>

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime;
+using System.ComponentModel;
+
+namespace Swarm.Runtime.Internal;
 
 /// <summary>The next operation for a task.</summary>
-internal enum TaskOperation
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum TaskOperation
 {
     /// <summary>Do nothing until the desired state changes.</summary>
     None,

@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>The result of an operation, as input for <see cref="TaskStateMachine"/>.</summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Kind">The kind of result.</param>
 /// <param name="Error">The error text in one line. Empty if there was no error.</param>
-internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
 {
     /// <summary>Creates the result of a successful operation.</summary>
     /// <returns>The result.</returns>
-    public static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
+    internal static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
 
     /// <summary>Converts the end of a controller call to a result. Unknown exceptions are permanent failures.</summary>
     /// <param name="operation">The operation.</param>
@@ -35,23 +37,4 @@ internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcome
             ),
             _ => new(operation, TaskOutcomeKind.Failed, error.Message),
         };
-}
-
-/// <summary>The kinds of results of an operation.</summary>
-internal enum TaskOutcomeKind
-{
-    /// <summary>The operation succeeded, or was already done before.</summary>
-    Succeeded,
-
-    /// <summary>The work ended with an exit code other than 0.</summary>
-    Exited,
-
-    /// <summary>The operation failed permanently.</summary>
-    Failed,
-
-    /// <summary>The operation failed temporarily.</summary>
-    Temporary,
-
-    /// <summary>The operation was cancelled, for example after a change of the desired state.</summary>
-    Cancelled,
 }

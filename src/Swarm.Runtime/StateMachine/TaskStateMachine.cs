@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Runtime;
+namespace Swarm.Runtime.Internal;
 
 /// <summary>
 /// Decides how a node changes the state of a task. All methods are pure functions of the observed state, the desired state and the result
@@ -24,10 +25,11 @@ namespace Swarm.Runtime;
 /// <see cref="TaskDecision.Operation"/>. Call <see cref="After"/> with the result. Call <see cref="Next"/> instead if the operation is
 /// <see cref="TaskOperation.Advance"/>. If the desired state changes, cancel the operation in progress and call <see cref="Next"/>.
 /// </remarks>
-internal static class TaskStateMachine
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class TaskStateMachine
 {
     /// <summary>The delay before a retry after a temporary error: 1 s.</summary>
-    public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Decides the next operation for a task without an operation in progress.</summary>
     /// <returns>The decision. Its message is empty if the state stays the same.</returns>
@@ -122,18 +124,3 @@ internal static class TaskStateMachine
     private static TaskDecision Advance(TaskState state, string message) =>
         new(state, message, "", state == TaskState.Complete ? TaskOperation.None : TaskOperation.Advance);
 }
-
-/// <summary>A decision of <see cref="TaskStateMachine"/>: the state to report, and the next operation.</summary>
-/// <param name="State">The new observed state. It is never lower than the previous state.</param>
-/// <param name="Message">The message to report with the state.</param>
-/// <param name="Error">The error to report with the state. Empty if there is no error.</param>
-/// <param name="Operation">The next operation.</param>
-/// <param name="Delay">The delay before <paramref name="Operation"/>. It is not zero if the operation is repeated after a temporary error
-/// or a cancellation.</param>
-internal readonly record struct TaskDecision(
-    TaskState State,
-    string Message,
-    string Error,
-    TaskOperation Operation,
-    TimeSpan Delay = default
-);

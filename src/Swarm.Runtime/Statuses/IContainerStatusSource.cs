@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -204,7 +206,9 @@ public sealed class NodeSet
     /// <summary>
     /// Sets whether a task will end soon. Such a task does not count for spreading, but still for all limits. Ignores an unknown task.
     /// </summary>
-    internal void SetEnding(string taskId, bool isEnding)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void SetEnding(string taskId, bool isEnding)
     {
         if (_tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding != isEnding)
         {
@@ -215,7 +219,9 @@ public sealed class NodeSet
     }
 
     /// <summary>Gets whether a task will end soon. See <see cref="SetEnding"/>.</summary>
-    internal bool IsEnding(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsEnding(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding;
 
     /// <summary>Gets the ready nodes with active tasks of a service.</summary>
     internal ServiceNodes NodesOf(string serviceId) => _services.NodesOf(serviceId);

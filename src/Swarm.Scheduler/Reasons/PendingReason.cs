@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -70,7 +71,9 @@ public static class PendingReason
     /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
     /// <param name="reason">The reason.</param>
     /// <returns>The value. Null for a plugin of the host program: then the label contains the name of the plugin.</returns>
-    internal static string? ToLabelValue(PlacementReason reason) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string? ToLabelValue(PlacementReason reason) =>
         reason switch
         {
             PlacementReason.NodeNotReady => "node-not-ready",

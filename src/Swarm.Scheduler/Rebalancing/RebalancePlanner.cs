@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Scheduler;
+namespace Swarm.Scheduler.Internal;
 
 /// <summary>
 /// Finds running tasks that would be better on another node, for example after a node was added. Deterministic. Not thread-safe.
@@ -15,7 +16,8 @@ namespace Swarm.Scheduler;
 /// moves is empty, and no task moves back. The newest tasks move first, because they have done the least work.</para>
 /// </remarks>
 /// <param name="placer">The placer. Its nodes must contain all tasks. Afterwards they contain the moved tasks on their new nodes.</param>
-internal sealed class RebalancePlanner(TaskPlacer placer)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class RebalancePlanner(TaskPlacer placer)
 {
     private readonly Dictionary<string, MovableService> _services = new(StringComparer.Ordinal);
     private readonly List<PlannedMove> _moves = [];
@@ -219,8 +221,3 @@ internal sealed class MovableService
 
     private static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
 }
-
-/// <summary>The move of a running task to another node. Immutable.</summary>
-/// <param name="Task">The task. Its node stops it after the new task runs.</param>
-/// <param name="ToNodeId">The id of the node for the new task.</param>
-internal sealed record PlannedMove(ClusterTask Task, string ToNodeId);

@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
+using Swarm.Client.Internal;
 
 namespace Swarm.ServiceDiscovery.Following;
 

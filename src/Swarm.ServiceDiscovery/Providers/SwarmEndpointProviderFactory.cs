@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.ServiceDiscovery.Providers;
 

@@ -2,7 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Client;
+using Swarm.Client.Internal;
 using Swarm.Core;
 
 namespace Swarm.ServiceDiscovery.Selection;

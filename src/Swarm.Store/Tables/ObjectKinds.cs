@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Store.Tables;
+namespace Swarm.Store.Internal;
 
 /// <summary>The kinds of stored objects and their names in messages.</summary>
-internal static class ObjectKinds
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class ObjectKinds
 {
-    public const int Count = 10;
+    internal const int Count = 10;
 
     private static readonly string[] Nouns =
     [
@@ -23,6 +25,7 @@ internal static class ObjectKinds
         "volume",
     ];
 
+    /// <summary>Gets the word for a kind in messages.</summary>
     public static string Noun(ObjectKind kind) => Nouns[(int)kind];
 
     /// <summary>Gets the kind of a message type.</summary>

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Store.Testing;
 
-namespace Swarm.Store.Testing;
+namespace Swarm.Store.Internal;
 
 /// <summary>A log in memory that simulates the faults of a replicated log, for tests. The same seed causes the same faults.</summary>
 /// <remarks>
@@ -12,7 +14,8 @@ namespace Swarm.Store.Testing;
 /// start with an entry of the log itself, as in Raft. It can also end before earlier entries are committed. Everything happens in the
 /// mailbox.
 /// </remarks>
-internal sealed class FaultyProposer : IProposer, IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class FaultyProposer : IProposer, IDisposable
 {
     private readonly Mailbox _mailbox;
     private readonly FaultyProposerOptions _options;
@@ -61,6 +64,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
     /// <summary>Gets the number of entries that committed after their leadership term had ended.</summary>
     public int EntriesCommittedLate { get; private set; }
 
+    /// <inheritdoc/>
     public void Start(ILogListener listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
@@ -68,12 +72,14 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         ScheduleAfter(TimeSpan.Zero, StartLeading);
     }
 
+    /// <inheritdoc/>
     public void Propose(StoreProposal proposal)
     {
         ArgumentNullException.ThrowIfNull(proposal);
         _mailbox.Post(() => Append(proposal));
     }
 
+    /// <inheritdoc/>
     public void StepDown(ulong term, string reason) =>
         _mailbox.Post(() =>
         {

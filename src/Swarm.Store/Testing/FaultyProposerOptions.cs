@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Store.Internal;
+
 namespace Swarm.Store.Testing;
 
 /// <summary>Options for <see cref="FaultyProposer"/>: the kinds and number of faults.</summary>

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Store.Writer;
+namespace Swarm.Store.Internal;
 
 /// <summary>Converts changes to the actions of a log entry.</summary>
-internal static class EntryActions
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class EntryActions
 {
     /// <summary>The maximum size of an entry without actions, in bytes: the tag and value of its id.</summary>
-    public const int EntryOverhead = 11;
+    internal const int EntryOverhead = 11;
 
     /// <summary>Creates the action that repeats a change. An action that removes an object contains only the object's id.</summary>
-    public static StoreAction ToAction(in StoreChange change)
+    internal static StoreAction ToAction(in StoreChange change)
     {
         StoreActionKind kind = change.Action switch
         {
@@ -60,7 +62,7 @@ internal static class EntryActions
         return action;
     }
 
-    public static IStoreObject Target(StoreAction action) =>
+    internal static IStoreObject Target(StoreAction action) =>
         action.TargetCase switch
         {
             StoreAction.TargetOneofCase.Node => action.Node,
@@ -80,7 +82,7 @@ internal static class EntryActions
         };
 
     /// <summary>Gets the size of the action of a change within an entry, in bytes. Does not create the action.</summary>
-    public static int SizeInEntry(in StoreChange change, SharedTaskFields shared)
+    internal static int SizeInEntry(in StoreChange change, SharedTaskFields shared)
     {
         // A removed object is a message with only an id.
         int target = change.New is { } o ? shared.SizeOf(o) : 1 + CodedOutputStream.ComputeStringSize(change.Subject.Id);

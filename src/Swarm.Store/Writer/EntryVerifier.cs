@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Store.Internal;
 using Swarm.Store.Tables;
 using Swarm.Store.Trees;
 

@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Store.Internal;
 using Swarm.Store.Tables;
 using Swarm.Store.Trees;
 

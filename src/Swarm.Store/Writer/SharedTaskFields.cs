@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api.Objects;
 
-namespace Swarm.Store.Writer;
+namespace Swarm.Store.Internal;
 
 /// <summary>Keeps the bytes of the large fields that the tasks of a service share: the spec and the annotations. Not thread-safe.</summary>
 /// <remarks>The protobuf library would read all their texts and maps again for each task, even to calculate only its size.</remarks>
-internal sealed class SharedTaskFields
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class SharedTaskFields
 {
     // The library converts smaller fields in less time than a copy of the task needs.
     private const int MinBytes = 64;

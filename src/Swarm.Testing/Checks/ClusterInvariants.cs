@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Orchestration;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Testing;

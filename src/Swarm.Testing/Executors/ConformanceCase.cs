@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>One rule of the executor contract, as a runnable case. Create one test for each case in your test framework.</summary>
 public sealed class ConformanceCase

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// The executor violates the contract. The message contains the rule and the difference. Thrown by <see cref="ConformanceCase"/>.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+using Swarm.Runtime;
+
+namespace Swarm.Testing;
 
 /// <summary>Optional features of an executor. <see cref="ExecutorConformance.Cases"/> contains no cases for missing features.</summary>
 [Flags]

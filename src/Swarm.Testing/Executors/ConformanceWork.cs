@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Describes what the work of one task must do. The target translates this description for its runtime. The work first writes the lines,

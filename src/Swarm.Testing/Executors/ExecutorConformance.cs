@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+using Swarm.Runtime;
+
+namespace Swarm.Testing;
 
 /// <summary>
 /// The contract of <see cref="IExecutor"/> and <see cref="ITaskController"/>, as cases that you can run with any executor.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Gives the test kit access to the executor under test. Creates the executor, defines the work of tasks, and observes this work from

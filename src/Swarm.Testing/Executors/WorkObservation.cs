@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>The state of a task's work, observed without the executor.</summary>
 /// <param name="Running">The number of running instances. 0 or 1 is correct. A higher number means that the work was started twice.</param>

@@ -2,8 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Simulation;
-using Swarm.Store;
+using Swarm.Store.Internal;
 using Swarm.Store.Testing;
 
 namespace Swarm.Testing;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>
 /// A simulated machine. Its programs get their mailboxes and their clock from this object. After a crash, none of its queued work and

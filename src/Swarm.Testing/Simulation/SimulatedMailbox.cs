@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>A mailbox whose items run when the loop selects it.</summary>
 internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, TimeProvider time) : Mailbox

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Decides what happens to each message between simulated hosts: delay, loss, a broken connection or a partition. A host can always reach

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>Options for the faults of a <see cref="SimulatedNetwork"/>.</summary>
 public sealed class SimulatedNetworkOptions

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>The clock of one simulated host.</summary>
 internal sealed class SimulatedTimeProvider(SimulatedHost host, bool countsSkips = true) : TimeProvider

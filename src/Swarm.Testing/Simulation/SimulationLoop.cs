@@ -2,7 +2,7 @@
 using System.Runtime.ExceptionServices;
 using Swarm.Core;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Runs a complete distributed system in one thread with simulated time. It runs all mailboxes and timers of all simulated hosts. Only the

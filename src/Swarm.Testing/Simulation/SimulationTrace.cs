@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>
 /// The history of a simulation as a 64-bit hash. Two runs with the same steps have the same hash. If the hashes differ, compare the

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Agent.Tests.Fakes;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;

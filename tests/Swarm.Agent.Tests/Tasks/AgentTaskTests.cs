@@ -3,7 +3,6 @@ using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tests;

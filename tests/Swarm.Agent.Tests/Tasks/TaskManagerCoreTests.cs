@@ -4,8 +4,7 @@ using Swarm.Agent.Tasks;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tests.Tasks;
 

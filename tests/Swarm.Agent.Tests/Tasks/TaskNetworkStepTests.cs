@@ -3,7 +3,7 @@ using Swarm.Agent.Tasks;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tests.Tasks;
 

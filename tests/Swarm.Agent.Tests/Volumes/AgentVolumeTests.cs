@@ -4,7 +4,8 @@ using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Simulation;
+using Swarm.Core.Internal;
+using Swarm.Testing;
 using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Agent.Tests.Volumes;

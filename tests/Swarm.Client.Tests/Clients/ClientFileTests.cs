@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client.Tests.Connections;
 

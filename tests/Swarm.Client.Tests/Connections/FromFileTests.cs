@@ -2,9 +2,8 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client.Tests.Connections;
 

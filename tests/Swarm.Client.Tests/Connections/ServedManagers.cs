@@ -4,12 +4,12 @@ using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
+using Swarm.Rpc.Internal;
 using Swarm.Samples.Swarmctl;
-using Swarm.Security;
 using Swarm.Store;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.Versioning;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Client.Tests.Images;
 

@@ -3,8 +3,8 @@ using System.Net;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
+using Swarm.Client.Internal;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Client.Tests.Images;
 

@@ -18,14 +18,17 @@ public sealed class ServiceHandleTests
         await using TestManager manager = await TestManager.StartAsync();
 
         ServiceHandle web = await manager.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.Replicated("web").Image("nginx:alpine"),
+            Swarm.Core.ServiceBuilder.Replicated("web").Image("nginx:alpine"),
             Cancellation
         );
         await manager.PutAsync(TestObjects.Task("a", web));
 
         Assert.Equal(manager.Writer.Committed.Get<Service>(web.Id), web.Service);
         Assert.Equal(ServicePhase.Converged, (await web.WaitAsync(cancellationToken: Cancellation)).Phase);
-        ServiceHandle updated = await web.UpdateAsync(static spec => Specs.ServiceBuilder.From(spec).Image("nginx:1.27"), Cancellation);
+        ServiceHandle updated = await web.UpdateAsync(
+            static spec => Swarm.Core.ServiceBuilder.From(spec).Image("nginx:1.27"),
+            Cancellation
+        );
         Assert.Equal((web.Id, "nginx:1.27"), (updated.Id, updated.Spec.Task.Container.Image));
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => updated.WaitAsync(cancellationToken: Cancellation));
         Assert.Equal("service web: 0/1 tasks are running after 300 s", error.Message);
@@ -92,8 +95,14 @@ public sealed class ServiceHandleTests
             },
             Cancellation
         );
-        ServiceSpec container = Specs.ServiceBuilder.Replicated("a").Image("nginx").Container(static c => c.Secret("pw").Config("cfg"));
-        ServiceSpec process = Specs.ServiceBuilder.Replicated("b").Process("/bin/app").Process(static p => p.Secret("pw").Config("cfg"));
+        ServiceSpec container = Swarm
+            .Core.ServiceBuilder.Replicated("a")
+            .Image("nginx")
+            .Container(static c => c.Secret("pw").Config("cfg"));
+        ServiceSpec process = Swarm
+            .Core.ServiceBuilder.Replicated("b")
+            .Process("/bin/app")
+            .Process(static p => p.Secret("pw").Config("cfg"));
 
         ServiceHandle first = await manager.Client.Services.CreateAsync(container, Cancellation);
         ServiceHandle second = await manager.Client.Services.CreateAsync(process, Cancellation);
@@ -104,7 +113,7 @@ public sealed class ServiceHandleTests
         Assert.Equal("", Assert.Single(container.Task.Container.Secrets).SecretId);
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
             manager.Client.Services.CreateAsync(
-                Specs.ServiceBuilder.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")),
+                Swarm.Core.ServiceBuilder.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")),
                 Cancellation
             )
         );

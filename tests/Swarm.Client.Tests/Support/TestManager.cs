@@ -4,12 +4,12 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Samples.Swarmctl;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Swarm.Client.Tests;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -172,7 +171,7 @@ public sealed class CommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.Client.Services.CreateAsync(
-            Specs.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true")
+            Swarm.Core.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true")
         );
 
         Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);

@@ -2,8 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

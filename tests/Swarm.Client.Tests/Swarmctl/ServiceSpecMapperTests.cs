@@ -505,14 +505,14 @@ public sealed class ServiceSpecMapperTests
             "--security-opt",
             "apparmor=my-profile"
         );
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Specs.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.SecurityText.Format(spec.Task.Container));
 
         Update(spec, ["--container-label", "a=b"]);
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Specs.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], Swarm.Core.SecurityText.Format(spec.Task.Container));
 
         Update(spec, ["--security-opt", "seccomp=unconfined"]);
 
-        Assert.Equal(["seccomp=unconfined"], Specs.SecurityText.Format(spec.Task.Container));
+        Assert.Equal(["seccomp=unconfined"], Swarm.Core.SecurityText.Format(spec.Task.Container));
     }
 
     [Fact]

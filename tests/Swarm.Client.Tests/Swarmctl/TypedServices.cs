@@ -2,8 +2,6 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Client.Tests.Versions;
 
@@ -10,9 +10,9 @@ public sealed class SpecDifferenceTests
     [Fact]
     public void Changes_OfCommonSettings_AreReadable()
     {
-        ServiceSpec before = Swarm.Specs.ServiceBuilder.Replicated("web").Image("web:1");
+        ServiceSpec before = Swarm.Core.ServiceBuilder.Replicated("web").Image("web:1");
         ServiceSpec after = Swarm
-            .Specs.ServiceBuilder.From(before.Clone())
+            .Core.ServiceBuilder.From(before.Clone())
             .Label("a.b", "c")
             .Limit(0.5, "512m")
             .Publish(8080, 80)

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Client.Tests.Versions;
 

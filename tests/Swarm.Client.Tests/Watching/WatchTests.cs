@@ -24,7 +24,7 @@ public sealed class WatchTests
 
         Assert.Equal("Existing first", await changes.NextAsync());
         ServiceHandle second = await manager.Client.Services.CreateAsync(TestObjects.Spec("second"), Cancellation);
-        await first.UpdateAsync(static spec => Specs.ServiceBuilder.From(spec).Replicas(9), Cancellation);
+        await first.UpdateAsync(static spec => Swarm.Core.ServiceBuilder.From(spec).Replicas(9), Cancellation);
         await manager.Client.Services.RemoveAsync(second.Id, Cancellation);
 
         Assert.Equal("Created second", await changes.NextAsync());
@@ -37,11 +37,11 @@ public sealed class WatchTests
     public async Task Watch_Networks_ReportsCreatedAndRemoved()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Network back = await manager.Client.Networks.CreateAsync(Specs.NetworkBuilder.Overlay("back"), Cancellation);
+        Network back = await manager.Client.Networks.CreateAsync(Swarm.Core.NetworkBuilder.Overlay("back"), Cancellation);
         await using var changes = new ChangeList<Network>(manager.Client.Networks.WatchAsync(cancellationToken: Cancellation));
 
         Assert.Equal("Existing back", await changes.NextAsync());
-        await manager.Client.Networks.CreateAsync(Specs.NetworkBuilder.Overlay("front").Subnet("10.5.0.0/24"), Cancellation);
+        await manager.Client.Networks.CreateAsync(Swarm.Core.NetworkBuilder.Overlay("front").Subnet("10.5.0.0/24"), Cancellation);
         await manager.Client.Networks.RemoveAsync(back.Id, Cancellation);
 
         Assert.Equal("Created front", await changes.NextAsync());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Numerics;
 using CsCheck;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 

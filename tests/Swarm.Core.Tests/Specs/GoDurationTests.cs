@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 public sealed class GoDurationTests
 {

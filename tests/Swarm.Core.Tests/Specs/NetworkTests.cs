@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
 using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Tests the builder of networks, and the texts for networks.</summary>
 public sealed class NetworkTests

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
-using Swarm.Core;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Tests the formats of Docker for published ports, and how they change a service.</summary>
 public sealed class PublishTextTests

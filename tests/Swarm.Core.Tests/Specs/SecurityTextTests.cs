@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Tests the texts of security options and registry credentials.</summary>
 public sealed class SecurityTextTests

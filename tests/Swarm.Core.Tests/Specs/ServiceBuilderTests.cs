@@ -4,10 +4,8 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
-using Swarm.Core;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 public sealed class ServiceBuilderTests
 {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Reflection;
-using Swarm.Core;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Tests the texts that users see instead of the messages of SwarmKit.</summary>
 public sealed class SpecErrorsTests

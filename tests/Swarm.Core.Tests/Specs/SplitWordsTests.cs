@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Swarm.Core;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Tests how a command line is split into words.</summary>
 public sealed class SplitWordsTests

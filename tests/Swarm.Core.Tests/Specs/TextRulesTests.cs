@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Reflection;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 /// <summary>Checks that each rule for texts rejects at least one text, with its reason.</summary>
 public sealed class TextRulesTests

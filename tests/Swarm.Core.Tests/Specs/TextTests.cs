@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
 using MountType = Swarm.Api.Mount.Types.Type;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Specs.Tests;
+namespace Swarm.Core.Tests;
 
 public sealed class TextTests
 {

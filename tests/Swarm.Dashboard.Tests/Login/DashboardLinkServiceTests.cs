@@ -4,6 +4,7 @@ using Swarm.Core;
 using Swarm.Dashboard.Login;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Tests.Login;
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Details;
-using Swarm.Specs;
 
 namespace Swarm.Dashboard.Tests.Rows;
 

@@ -3,8 +3,9 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Tests.Support;
 

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using PuppeteerSharp;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.DashboardPage.Tests.Browsing;
-using Swarm.Specs;
 using Swarm.Testing;
 using TestCluster = Swarm.Testing.TestCluster;
 

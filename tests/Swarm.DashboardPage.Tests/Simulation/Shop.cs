@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 

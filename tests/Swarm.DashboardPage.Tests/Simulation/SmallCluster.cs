@@ -14,10 +14,10 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Dashboard.Live;
 using Swarm.DashboardPage.Tests.Browsing;
-using Swarm.Rpc;
-using Swarm.Specs;
+using Swarm.Rpc.Internal;
 using Swarm.Testing;
 using TestCluster = Swarm.Testing.TestCluster;
 

@@ -2,7 +2,7 @@
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Docker.Testing;
-using Swarm.Runtime.Testing;
+using Swarm.Testing;
 
 namespace Swarm.Docker.Tests.Conformance;
 

@@ -9,7 +9,7 @@ using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
-using Swarm.Runtime.Testing;
+using Swarm.Testing;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
 using Resources = Swarm.Api.Resources;

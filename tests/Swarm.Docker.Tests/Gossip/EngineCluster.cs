@@ -8,6 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Docker.Tests.Gossip;

@@ -2,8 +2,8 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Swarm.Agent.Networking;
 using Swarm.Api;
-using Swarm.Networking.Gossip;
 
 namespace Swarm.Docker.Tests.Gossip;
 

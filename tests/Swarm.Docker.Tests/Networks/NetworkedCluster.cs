@@ -4,7 +4,8 @@ using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Swarm.Agent;
+using Swarm.Agent.Internal;
+using Swarm.Agent.Networking;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
@@ -12,8 +13,6 @@ using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Networking;
-using Swarm.Networking.Agent;
-using Swarm.Runtime.Docker;
 
 namespace Swarm.Docker.Tests.Networks;
 

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Swarm.Agent;
+using Swarm.Agent.Internal;
+using Swarm.Agent.Networking;
 using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using Swarm.Hosting;
 using Swarm.Networking;
-using Swarm.Networking.Agent;
-using Swarm.Runtime.Docker;
-using Swarm.Runtime.Process;
 
 namespace Swarm.Docker.Tests.Networks;
 

@@ -8,7 +8,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Managers.Tests;
 

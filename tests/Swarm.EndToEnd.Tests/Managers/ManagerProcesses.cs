@@ -3,9 +3,7 @@ using System.Text;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Managers.Tests;
 

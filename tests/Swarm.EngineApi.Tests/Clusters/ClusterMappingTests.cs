@@ -6,7 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Json;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 

@@ -10,7 +10,7 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Hosting;
 using Swarm.Manager;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Hosting;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 

@@ -4,7 +4,7 @@ using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Manager;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 

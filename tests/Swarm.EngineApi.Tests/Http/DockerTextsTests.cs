@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.Rpc;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Http;
 

@@ -8,7 +8,6 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Rpc;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Http;
 
@@ -65,7 +64,7 @@ public sealed class EngineErrorsTests
     [InlineData(SwarmErrorCode.Unavailable)]
     public void Find_NoLeader_HasDockersStatusAndText(SwarmErrorCode code)
     {
-        EngineApiException found = EngineErrors.Find(new SwarmException(code, Manager.LeaderForwarding.NoLeader))!;
+        EngineApiException found = EngineErrors.Find(new SwarmException(code, Swarm.Manager.Internal.LeaderForwarding.NoLeader))!;
 
         Assert.Equal(
             (

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Http;
 

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 using System.Text;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Logs;
 

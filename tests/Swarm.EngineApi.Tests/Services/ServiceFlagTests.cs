@@ -7,12 +7,11 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
-using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Services;
 

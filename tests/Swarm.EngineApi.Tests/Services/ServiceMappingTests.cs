@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Services;
@@ -143,7 +143,7 @@ public sealed class ServiceMappingTests
     [Fact]
     public void ToSpec_ServiceOfProcesses_CanBeScaledButNotChanged()
     {
-        ServiceSpec stored = Specs.ServiceBuilder.Replicated("worker", 1).Process("/bin/worker").Build();
+        ServiceSpec stored = Swarm.Core.ServiceBuilder.Replicated("worker", 1).Process("/bin/worker").Build();
         DockerServiceSpec sent = ServiceSpecMapping.ToDocker(stored);
         Assert.Equal(("process", "process"), (sent.TaskTemplate.Runtime, sent.TaskTemplate.ContainerSpec!.Image));
 

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Compose;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
 

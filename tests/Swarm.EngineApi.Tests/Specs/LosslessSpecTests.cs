@@ -5,7 +5,6 @@ using CsCheck;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
 

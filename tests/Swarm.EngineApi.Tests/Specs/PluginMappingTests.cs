@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tests.Services;

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Tests.Standalone.Support;
-using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 

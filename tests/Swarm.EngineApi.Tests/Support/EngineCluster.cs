@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Forwarding;
-using Swarm.EngineApi.Http;
 using Swarm.Manager;
 using Swarm.Store;
 

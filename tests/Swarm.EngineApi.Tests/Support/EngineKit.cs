@@ -4,8 +4,9 @@ using Swarm.Agent;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.EngineApi.Tests.Support;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Runtime;
 

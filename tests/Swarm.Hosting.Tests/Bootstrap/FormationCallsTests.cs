@@ -6,7 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;
 

@@ -7,9 +7,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

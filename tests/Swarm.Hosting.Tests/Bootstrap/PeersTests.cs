@@ -5,9 +5,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;

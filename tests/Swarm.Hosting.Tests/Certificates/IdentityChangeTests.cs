@@ -5,8 +5,9 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;

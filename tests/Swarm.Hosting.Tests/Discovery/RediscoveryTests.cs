@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Internal;
+
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests that a node discovers managers again after its manager has moved.</summary>

@@ -2,8 +2,8 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
-using Swarm.Rpc;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;
 

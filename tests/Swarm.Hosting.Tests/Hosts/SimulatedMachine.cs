@@ -2,11 +2,10 @@
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Agent;
+using Swarm.Agent.Networking.Tests.Following;
+using Swarm.Hosting.Internal;
 using Swarm.Hosting.Tests.Life;
-using Swarm.Networking.Agent.Tests.Following;
-using Swarm.Raft;
 using Swarm.Raft.Storage;
-using Swarm.Simulation;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
 using Swarm.Hosting.Tests.Work;
+using Swarm.Manager.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Leases;

@@ -2,10 +2,9 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Leases;
 

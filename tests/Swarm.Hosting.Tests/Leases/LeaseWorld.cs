@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Consensus;
 using Swarm.Raft;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Leases;
 

@@ -4,10 +4,9 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Hosting.Internal;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
-using Swarm.Simulation;
 using Swarm.Store;
 using Swarm.Testing;
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting.Internal;
+
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests what a node logs about its session with a manager.</summary>

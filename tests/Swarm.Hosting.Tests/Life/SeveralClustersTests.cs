@@ -3,8 +3,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Runtime;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

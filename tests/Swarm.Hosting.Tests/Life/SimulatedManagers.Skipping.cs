@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;
 

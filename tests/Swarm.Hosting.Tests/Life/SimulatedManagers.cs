@@ -3,12 +3,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Raft;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
-using Swarm.Security;
-using Swarm.Simulation;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;
@@ -59,7 +58,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     public TestWorkload? Workload { get; init; }
 
     /// <summary>Gets the metrics that all nodes supply.</summary>
-    public IReadOnlyList<Agent.Requests.ProgramMetric> Metrics { get; init; } = [];
+    public IReadOnlyList<Swarm.Agent.Internal.ProgramMetric> Metrics { get; init; } = [];
 
     /// <summary>Gets the function that creates the Raft options. Null: the seed selects them.</summary>
     public Func<RaftNodeOptions>? RaftOptions { get; init; }

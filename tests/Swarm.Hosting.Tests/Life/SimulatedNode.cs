@@ -2,7 +2,7 @@
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Raft.Storage;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;
 

@@ -5,8 +5,8 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using Google.Protobuf.WellKnownTypes;
-using Swarm.Agent.Requests;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

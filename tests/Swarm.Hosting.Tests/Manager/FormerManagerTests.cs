@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

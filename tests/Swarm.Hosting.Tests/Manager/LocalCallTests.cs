@@ -5,7 +5,7 @@ using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc.InMemory;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;
 

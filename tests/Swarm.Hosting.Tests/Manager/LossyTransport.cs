@@ -2,8 +2,6 @@
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

@@ -3,11 +3,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

@@ -2,9 +2,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
-using Swarm.Rpc.Server;
-using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
 

@@ -8,7 +8,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Runtime;
-using Swarm.Specs;
 using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Work;

@@ -189,7 +189,7 @@ public sealed class AddWorkTests : IDisposable
             node.AddWork<Greeter>("greeter", configure: static service => service.Constraint("node.role"))
         );
 
-        Assert.Equal((SwarmErrorCode.InvalidArgument, Specs.SpecRules.NameForm.Id), (name.Code, name.Reason));
+        Assert.Equal((SwarmErrorCode.InvalidArgument, Swarm.Core.SpecRules.NameForm.Id), (name.Code, name.Reason));
         Assert.StartsWith("the service 'my greeter' of AddWork is not valid: ", name.Message, StringComparison.Ordinal);
         Assert.StartsWith("the service 'greeter' of AddWork is not valid: ", constraint.Message, StringComparison.Ordinal);
     }

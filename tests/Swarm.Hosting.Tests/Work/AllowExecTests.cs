@@ -2,7 +2,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;
 
@@ -31,7 +30,7 @@ public sealed class AllowExecTests : IDisposable
             async client =>
             {
                 ServiceHandle idle = await client.Services.CreateAsync(
-                    Specs.ServiceBuilder.Replicated("idle").Work("idle"),
+                    Swarm.Core.ServiceBuilder.Replicated("idle").Work("idle"),
                     cancellationToken
                 );
                 await idle.WaitAsync(cancellationToken: cancellationToken);

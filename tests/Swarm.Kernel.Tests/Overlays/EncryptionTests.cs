@@ -2,7 +2,6 @@
 using System.Security.Cryptography;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Netlink;
-using Swarm.Networking.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 

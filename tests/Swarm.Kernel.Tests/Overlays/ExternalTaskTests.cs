@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using Swarm.Networking;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;

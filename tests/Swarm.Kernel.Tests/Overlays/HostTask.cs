@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Networking;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 
 namespace Swarm.Kernel.Tests.Overlays;

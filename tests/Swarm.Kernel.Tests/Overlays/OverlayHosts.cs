@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Swarm.Networking;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;

@@ -3,8 +3,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking;
-using Swarm.Networking.Dns;
-using Swarm.Networking.Ipvs;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;
 

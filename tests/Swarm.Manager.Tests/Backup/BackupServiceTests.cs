@@ -6,8 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.Backups;
-using Swarm.Orchestration;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Backup;

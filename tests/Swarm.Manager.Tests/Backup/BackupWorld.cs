@@ -4,9 +4,12 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Store.Internal;
 using Swarm.Store.Testing;
 
 namespace Swarm.Manager.Tests.Backup;

@@ -2,9 +2,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Certificates of removed nodes stay on the blacklist only until nobody can use them.</summary>
 public sealed class BlacklistTests : IAsyncDisposable

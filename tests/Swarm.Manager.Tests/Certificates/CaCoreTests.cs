@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Ca;

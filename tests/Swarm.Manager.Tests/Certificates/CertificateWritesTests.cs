@@ -3,7 +3,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Ca;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 using Swarm.Raft.Storage;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;

@@ -2,14 +2,14 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Keys;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -3,11 +3,12 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -4,13 +4,13 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 

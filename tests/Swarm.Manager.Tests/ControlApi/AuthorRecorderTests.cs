@@ -4,10 +4,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Orchestration;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
-using ServiceBuilder = Swarm.Specs.ServiceBuilder;
+using Swarm.Rpc.Internal;
+using ServiceBuilder = Swarm.Core.ServiceBuilder;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

@@ -3,9 +3,8 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

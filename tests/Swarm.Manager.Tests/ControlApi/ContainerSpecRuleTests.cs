@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

@@ -2,8 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi;
-using Swarm.Specs;
+using Swarm.Core;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager.Tests.ControlApi;

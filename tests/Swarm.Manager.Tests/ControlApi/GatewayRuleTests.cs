@@ -4,9 +4,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Gateways;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

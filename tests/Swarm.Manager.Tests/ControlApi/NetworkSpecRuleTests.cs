@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

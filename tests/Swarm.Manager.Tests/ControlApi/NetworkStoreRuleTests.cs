@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Manager.Tests.ControlApi;

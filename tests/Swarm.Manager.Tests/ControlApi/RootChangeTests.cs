@@ -3,9 +3,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

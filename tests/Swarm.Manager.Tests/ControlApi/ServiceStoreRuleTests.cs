@@ -2,8 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using SpecRule = Swarm.Specs.SpecRule;
+using SpecRule = Swarm.Core.SpecRule;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

@@ -2,8 +2,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Swarm.Manager.ControlApi;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

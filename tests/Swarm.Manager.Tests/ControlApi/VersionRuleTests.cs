@@ -3,9 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Orchestration;
-using Swarm.Specs;
+using Swarm.Core.Internal;
 using Service = Swarm.Api.Objects.Service;
 
 namespace Swarm.Manager.Tests.ControlApi;

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
-using SpecRules = Swarm.Specs.SpecRules;
-using SpecValidator = Swarm.Specs.SpecValidator;
+using SpecRules = Swarm.Core.SpecRules;
+using SpecValidator = Swarm.Core.SpecValidator;
 
 namespace Swarm.Manager.Tests.ControlApi;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using static Swarm.Api.Ext.ServedNodeChange.Types;
 using static Swarm.Api.NodeStatus.Types;
 

@@ -3,6 +3,8 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Introductions;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 

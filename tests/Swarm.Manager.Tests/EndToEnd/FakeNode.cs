@@ -7,8 +7,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 using Update = Swarm.Api.UpdateTaskStatusRequest.Types.TaskStatusUpdate;
 
 namespace Swarm.Manager.Tests.EndToEnd;

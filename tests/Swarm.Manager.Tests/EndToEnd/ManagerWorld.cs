@@ -4,9 +4,9 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 

@@ -6,7 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Store.Internal;
 using Swarm.Store.Testing;
 using static Swarm.Api.NodeStatus.Types;
 

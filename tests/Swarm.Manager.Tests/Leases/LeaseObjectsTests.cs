@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Manager.Backups;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Leases;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api.Ext;
-using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Consensus;
 
 namespace Swarm.Manager.Tests.Leases;

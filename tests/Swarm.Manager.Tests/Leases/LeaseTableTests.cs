@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Core;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Manager.Tests.Leases;
 

@@ -4,8 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Networking;
 

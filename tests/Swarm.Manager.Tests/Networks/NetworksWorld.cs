@@ -4,8 +4,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.Consensus;
-using Swarm.Simulation;
 using Swarm.Store;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Networking;
 

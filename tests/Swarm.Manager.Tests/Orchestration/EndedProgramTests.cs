@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Core.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Tests the tasks of a node whose program has ended.</summary>
 public sealed class EndedProgramTests

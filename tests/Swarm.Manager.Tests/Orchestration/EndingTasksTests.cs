@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Tests that tasks which end soon do not count for spreading, but still use their resources.</summary>
 public sealed class EndingTasksTests : IAsyncDisposable

@@ -2,13 +2,14 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 public sealed class GlobalOrchestratorTests : IAsyncDisposable
 {

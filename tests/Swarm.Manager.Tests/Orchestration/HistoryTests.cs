@@ -2,13 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>After any sequence of changes, the cluster reaches the desired state, and the controllers stop writing.</summary>
 public sealed class HistoryTests

@@ -4,11 +4,11 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Tests the runs that programs request, and the numbers of their tasks.</summary>
 public sealed class JobRequestsTests : IAsyncDisposable

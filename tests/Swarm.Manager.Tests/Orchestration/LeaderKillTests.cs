@@ -2,13 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>The leader is killed after each entry of an update, a restart, a drain or a removal. The next leader finishes the work.</summary>
 public sealed class LeaderKillTests

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>A new leader has only the store. It must continue where the old leader stopped.</summary>
 public sealed class NewLeaderTests : IAsyncDisposable

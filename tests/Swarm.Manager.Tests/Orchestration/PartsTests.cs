@@ -2,12 +2,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Tests.Support;
-using Swarm.Orchestration.Work;
+using Swarm.Manager.Tests.Orchestration.Support;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 public sealed class PartsTests
 {

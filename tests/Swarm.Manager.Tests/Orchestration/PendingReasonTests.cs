@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>A pending task has the reason as a label for programs, but only while it is pending.</summary>
 public sealed class PendingReasonTests : IAsyncDisposable

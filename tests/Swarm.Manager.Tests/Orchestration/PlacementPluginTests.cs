@@ -3,12 +3,12 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Scheduling;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>A cluster with a plugin that needs a licence for each task. The config "licences" has one character for each licence.</summary>
 public sealed class PlacementPluginTests : IAsyncDisposable

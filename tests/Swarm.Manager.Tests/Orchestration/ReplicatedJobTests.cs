@@ -2,10 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 public sealed class ReplicatedJobTests : IAsyncDisposable
 {

@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>The restart delay grows up to the maximum of the service.</summary>
 public sealed class RestartBackoffTests : IAsyncDisposable

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>A service whose tasks always fail gets at most one new task per restart delay, and few log entries.</summary>
 public sealed class RestartRateTests : IAsyncDisposable

@@ -2,11 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 public sealed class SchedulingTests : IAsyncDisposable
 {

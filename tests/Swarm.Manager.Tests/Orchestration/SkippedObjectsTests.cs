@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Tests.Support;
-using Swarm.Orchestration.Work;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>If a controller cannot process an object, the error is logged, and the work on all other objects continues.</summary>
 public sealed class SkippedObjectsTests : IAsyncDisposable

@@ -2,9 +2,9 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Nodes that joined but never opened a session do not stay in the cluster.</summary>
 public sealed class UnusedNodeTests : IAsyncDisposable

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
-using Swarm.Store;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <content>Updates whose new tasks do not fit on every node.</content>
 public sealed partial class UpdateTests

@@ -2,13 +2,14 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Core.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 public sealed partial class UpdateTests : IAsyncDisposable
 {

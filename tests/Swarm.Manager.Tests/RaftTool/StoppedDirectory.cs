@@ -3,11 +3,10 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
+using Swarm.Rpc;
 using Swarm.Samples.RaftTool;
-using Swarm.Security;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.RaftTool;

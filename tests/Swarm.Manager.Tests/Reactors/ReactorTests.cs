@@ -3,7 +3,7 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Reactors;

@@ -3,7 +3,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Scaling;
 
@@ -70,7 +72,7 @@ public sealed class LoadTableTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         ClusterTask task = Assert.Single(_world.Running(id));
-        ServiceSpec spec = new Specs.ServiceBuilder(_world.Service(id).Spec.Clone())
+        ServiceSpec spec = new Swarm.Core.ServiceBuilder(_world.Service(id).Spec.Clone())
             .Label("swarm.scale.replicas", "1..6")
             .Label("swarm.scale.on", "cpu=70%");
         ScalingSettings settings = ScalingSettings.Find(spec)!;

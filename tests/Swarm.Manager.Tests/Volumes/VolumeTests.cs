@@ -2,12 +2,12 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>The controllers request cluster volumes on the nodes of their tasks, and release them.</summary>
 public sealed class VolumeTests : IAsyncDisposable

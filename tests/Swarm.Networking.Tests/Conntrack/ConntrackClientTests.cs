@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Conntrack;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Net;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 

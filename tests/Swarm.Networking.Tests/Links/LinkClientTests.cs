@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 

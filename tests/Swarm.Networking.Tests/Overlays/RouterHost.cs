@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Links;
 
 namespace Swarm.Networking.Tests.Overlays;

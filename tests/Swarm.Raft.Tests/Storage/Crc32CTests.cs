@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Tests.Storage;
 

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 

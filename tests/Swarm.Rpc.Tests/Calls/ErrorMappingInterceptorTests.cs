@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Manager.Tests.ControlApi;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 

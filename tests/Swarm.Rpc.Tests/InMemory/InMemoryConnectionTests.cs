@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 using static Swarm.Rpc.Tests.TestCalls;
 
 namespace Swarm.Rpc.Tests;

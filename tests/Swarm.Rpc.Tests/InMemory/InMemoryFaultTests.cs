@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Rpc.Internal;
 using static Swarm.Rpc.Tests.TestCalls;
 
 namespace Swarm.Rpc.Tests;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 internal static class TestTime
 {

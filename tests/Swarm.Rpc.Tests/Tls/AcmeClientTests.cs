@@ -2,7 +2,8 @@
 using System.Net;
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
-using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests.Tls;
 

@@ -6,9 +6,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Rpc.Tls;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 #pragma warning disable CA5359 // These tests check which certificates arrive, not whether they are trusted.
 

@@ -2,6 +2,7 @@
 using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Core;
+using Swarm.Runtime.Docker.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Text.Json;
-using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Docker.DotNet.Models;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Tests.Engine;
 using ApiNode = Swarm.Api.Objects.Node;

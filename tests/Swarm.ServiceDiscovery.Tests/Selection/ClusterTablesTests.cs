@@ -3,6 +3,7 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.ServiceDiscovery.Selection;
 using Swarm.ServiceDiscovery.Tests.Support;
 using Mode = Swarm.Api.PortConfig.Types.PublishMode;

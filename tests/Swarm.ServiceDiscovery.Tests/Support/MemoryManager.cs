@@ -2,9 +2,10 @@
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.ServiceDiscovery.Tests.Support;

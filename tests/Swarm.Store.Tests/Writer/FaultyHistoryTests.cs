@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Store.Testing;
+using Swarm.Store.Internal;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>Connects the kit to the test framework: lists the cases and runs one of them.</summary>
 internal static class ConformanceRun

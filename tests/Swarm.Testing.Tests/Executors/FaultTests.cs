@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>
 /// Checks that the kit accepts a correct executor with all features. Then adds one fault at a time and checks that the matching cases find

@@ -2,8 +2,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for the sample executor that copies folders.</summary>
 internal sealed class FolderTarget : IExecutorConformanceTarget, IDisposable

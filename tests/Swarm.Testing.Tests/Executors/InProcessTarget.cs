@@ -4,8 +4,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for the in-process executor. The work counts its own instances.</summary>
 internal sealed class InProcessTarget : IExecutorConformanceTarget

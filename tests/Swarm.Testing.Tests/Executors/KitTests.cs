@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>Tests of the kit itself: coverage and names of its cases.</summary>
 public sealed class KitTests

@@ -5,9 +5,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 using Swarm.Runtime.Process;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for the process executor. The work is a shell script that writes its process id to a file.</summary>
 internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable

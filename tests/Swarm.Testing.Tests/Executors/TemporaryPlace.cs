@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>A directory that is created on first use and deleted at the end.</summary>
 internal sealed class TemporaryPlace : IDisposable

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Simulation;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Testing.Tests.Histories;
@@ -141,7 +140,9 @@ public sealed class FeatureFailureTests
         {
             Before = history =>
             {
-                history.TryCall(() => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(data, SimulatedStorage.PluginName)));
+                history.TryCall(() =>
+                    history.Client.Volumes.CreateAsync(Swarm.Core.VolumeBuilder.Create(data, SimulatedStorage.PluginName))
+                );
                 Create(history, 1, static spec =>
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = data, ResourceType = ResourceType.Volume })
                 );

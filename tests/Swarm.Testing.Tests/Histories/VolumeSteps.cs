@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Simulation;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
 namespace Swarm.Testing.Tests.Histories;
@@ -61,7 +60,7 @@ internal static class VolumeSteps
 
         string name = history.NewName("volume");
         history.TryCall(
-            () => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(name, SimulatedStorage.PluginName)),
+            () => history.Client.Volumes.CreateAsync(Swarm.Core.VolumeBuilder.Create(name, SimulatedStorage.PluginName)),
             SwarmErrorCode.AlreadyExists
         );
         ServiceSpec service = TestWorkload.Service(history.NewName("database"), 1, spec =>

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Simulation;
 using Swarm.Store.Testing;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
@@ -120,7 +119,9 @@ public sealed class VolumeScenarioTests
     // Creates a volume and a service with one task that uses it. Returns the id of the volume.
     private string Create(SimulatedCluster cluster, RepeatedCalls calls)
     {
-        string id = calls.Run(() => cluster.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(Data, SimulatedStorage.PluginName))).Id;
+        string id = calls
+            .Run(() => cluster.Client.Volumes.CreateAsync(Swarm.Core.VolumeBuilder.Create(Data, SimulatedStorage.PluginName)))
+            .Id;
         calls.Run(() => cluster.Client.Services.CreateAsync(TestWorkload.Service("db", replicas: 1, spec =>
                 {
                     spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = Data, ResourceType = ResourceType.Volume });

@@ -2,12 +2,11 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Simulation.Tests;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Tests calls between hosts with different clocks. A request contains the remaining time, not the time of one clock.</summary>
 public sealed class DeadlineTests

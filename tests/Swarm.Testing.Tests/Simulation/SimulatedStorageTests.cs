@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Csi = Swarm.Api.Csi;
 
-namespace Swarm.Simulation.Tests;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Tests that the simulated storage reports calls in an order that could damage data.</summary>
 public sealed class SimulatedStorageTests

@@ -2,7 +2,7 @@
 using System.Threading.Channels;
 using Swarm.Core;
 
-namespace Swarm.Simulation.Tests;
+namespace Swarm.Testing.Tests;
 
 public sealed class SimulationLoopTests
 {

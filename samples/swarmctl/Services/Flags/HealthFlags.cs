@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Specs;
+using Swarm.Core;
 using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
 

@@ -2,7 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Specs;
 using Mode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 

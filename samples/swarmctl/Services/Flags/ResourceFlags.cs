@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using Swarm.Specs;
+using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 

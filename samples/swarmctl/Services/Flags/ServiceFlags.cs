@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Specs;
+using Swarm.Core;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Samples.Swarmctl;

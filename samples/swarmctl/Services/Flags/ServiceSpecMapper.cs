@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Specs;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Samples.Swarmctl;

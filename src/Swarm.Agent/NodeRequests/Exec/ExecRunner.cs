@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
 using Swarm.Rpc;

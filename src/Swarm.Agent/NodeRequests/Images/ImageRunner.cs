@@ -2,6 +2,7 @@
 using System.IO.Pipelines;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Internal;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Requests;
@@ -182,11 +184,6 @@ internal sealed class LoadMeter(
 
     private static string Describe(Exception error) =>
         error is OperationCanceledException
-            ? $"no response within {Specs.GoDuration.Format(ReadTimeout)}"
+            ? $"no response within {Swarm.Core.GoDuration.Format(ReadTimeout)}"
             : $"{error.Message} ({error.GetType().Name})";
 }
-
-/// <summary>A metric that the host program supplies. Its value is the total of a service.</summary>
-/// <param name="Name">The name in the target "metric=NAME:VALUE".</param>
-/// <param name="Read">Reads the value.</param>
-internal sealed record ProgramMetric(string Name, Func<CancellationToken, Task<double>> Read);

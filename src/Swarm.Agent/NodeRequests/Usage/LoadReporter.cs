@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
 using Swarm.Agent.Sessions;
-using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Requests;
 

@@ -3,8 +3,8 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Networking;
+using Swarm.Core.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Agent.Requests;
 
@@ -115,8 +115,7 @@ internal static class MetricsPage
         string path = $"/proc/{pid}/ns/net";
         bool isSeparate =
             pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
-        using NetworkNamespace? network = isSeparate ? NetworkNamespace.Open(path) : null;
-        Socket socket = network?.Run(Create) ?? Create();
+        Socket socket = isSeparate ? NamespaceThread.RunIn(path, Create) : Create();
         return await OpenAsync(socket, () => socket.ConnectAsync(context.DnsEndPoint, cancellationToken));
 
         static Socket Create() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

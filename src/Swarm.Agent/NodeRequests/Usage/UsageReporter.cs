@@ -6,6 +6,7 @@ using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 

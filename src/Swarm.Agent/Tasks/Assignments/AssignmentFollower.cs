@@ -5,7 +5,6 @@ using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
 using Swarm.Agent.Volumes;
 using Swarm.Api;
-using Swarm.Api.Objects;
 
 namespace Swarm.Agent.Assignments;
 

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Agent.Tasks;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Agent;
 

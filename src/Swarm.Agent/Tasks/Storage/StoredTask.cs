@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Agent;

@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -87,8 +88,8 @@ internal static class NetworkCheckPlan
     public static ServiceSpec CreateService(NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
     {
         var work = new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks.Select(static c => c.ToString()) } };
-        Specs.ServiceBuilder service = Specs
-            .ServiceBuilder.Global(NetworkDoctor.ServiceName)
+        Swarm.Core.ServiceBuilder service = Swarm
+            .Core.ServiceBuilder.Global(NetworkDoctor.ServiceName)
             .Runtime(RuntimeNames.NetworkCheck, work)
             .Change(spec =>
                 spec.Task.Networks.AddRange(

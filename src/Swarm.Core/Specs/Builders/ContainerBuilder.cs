@@ -1,24 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core;
 using MountType = Swarm.Api.Mount.Types.Type;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Sets the options of containers. <see cref="ServiceBuilder.Container"/> creates it. Not thread-safe.</summary>
 public sealed class ContainerBuilder
 {
     /// <summary>The test that disables the health check of the image.</summary>
-    internal const string NoTest = "NONE";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string NoTest = "NONE";
 
     /// <summary>The first word of a test that is a shell command.</summary>
-    internal const string ShellTest = "CMD-SHELL";
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string ShellTest = "CMD-SHELL";
 
     private readonly ContainerSpec _spec;
 
-    internal ContainerBuilder(ContainerSpec spec) => _spec = spec;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ContainerBuilder(ContainerSpec spec) => _spec = spec;
 
     /// <summary>Changes the message directly. Use this method for options that have no other method.</summary>
     /// <param name="change">Changes the message in place.</param>

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Changes the payload of generic tasks.</summary>
 internal static class GenericWork

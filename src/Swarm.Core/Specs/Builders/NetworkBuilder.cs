@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// Builds the spec of a network. You can use a builder wherever a <see cref="NetworkSpec"/> is
@@ -16,7 +16,9 @@ public sealed class NetworkBuilder
 {
     private readonly NetworkSpec _spec;
 
-    internal NetworkBuilder(NetworkSpec spec) => _spec = spec;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public NetworkBuilder(NetworkSpec spec) => _spec = spec;
 
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
     /// <param name="builder">The builder.</param>

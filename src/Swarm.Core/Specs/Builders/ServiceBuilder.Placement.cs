@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <content>Nodes, resources, networks and ports.</content>
 public sealed partial class ServiceBuilder

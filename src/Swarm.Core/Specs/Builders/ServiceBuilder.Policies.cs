@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <content>Restarts and updates.</content>
 public sealed partial class ServiceBuilder

@@ -3,10 +3,9 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// Builds the spec of a service. You can use a builder wherever a <see cref="ServiceSpec"/> is

@@ -2,9 +2,8 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// Sets the options of work inside host programs. <see cref="ServiceBuilder.Work(Action{WorkBuilder})"/> creates it. Not thread-safe.

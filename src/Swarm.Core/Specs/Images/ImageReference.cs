@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Text.RegularExpressions;
-using Swarm.Specs;
 
-namespace Swarm.Core;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// The parts of an image reference: [REGISTRY[:PORT]/]REPOSITORY[:TAG][@ALGORITHM:HEX]. The grammar comes from the package "reference" of the
@@ -13,8 +13,10 @@ namespace Swarm.Core;
 /// <param name="Repository">For example library/busybox. In docker.io, a name with one part belongs to library/.</param>
 /// <param name="Tag">The tag. Null only if there is a digest: otherwise the default is latest.</param>
 /// <param name="Digest">For example sha256:…. Null if there is none.</param>
-internal sealed partial record ImageReference(string Registry, string Repository, string? Tag, string? Digest)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed partial record ImageReference(string Registry, string Repository, string? Tag, string? Digest)
 {
+    /// <summary>The registry of names that contain no registry.</summary>
     public const string DefaultRegistry = "docker.io";
 
     /// <summary>
@@ -28,6 +30,7 @@ internal sealed partial record ImageReference(string Registry, string Repository
     private const int MaxName = 255;
     private const int MaxText = 1024;
 
+    /// <summary>Gets the tag, or <c>latest</c> if there is none.</summary>
     public string TagOrDefault => Tag ?? DefaultTag;
 
     /// <summary>The short form with tag and digest. Containers are created with this form.</summary>
@@ -56,7 +59,7 @@ internal sealed partial record ImageReference(string Registry, string Repository
     }
 
     /// <summary>Checks the grammar. A digest can have any algorithm. An image id of 64 hexadecimal digits is not valid.</summary>
-    public static bool IsValid(string text) =>
+    internal static bool IsValid(string text) =>
         text.Length <= MaxText
         && Split(text, out string name) is var image
         && name.Length <= MaxName
@@ -80,6 +83,7 @@ internal sealed partial record ImageReference(string Registry, string Repository
             : null;
     }
 
+    /// <inheritdoc/>
     public override string ToString() => Familiar;
 
     // The name is the text without its tag and its digest.

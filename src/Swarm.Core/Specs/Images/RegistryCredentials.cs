@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Text;
+using System.ComponentModel;
 using System.Text;
 using System.Text.Json;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// The credentials with which nodes pull an image. A service contains them in <see cref="ContainerSpec.Types.PullOptions"/>, in the format
@@ -34,7 +34,9 @@ public sealed record RegistryCredentials
     /// <exception cref="SwarmException">
     /// <see cref="TextRules.RegistryCredentials"/>: the text has another format. The message does not contain it.
     /// </exception>
-    internal static RegistryCredentials Decode(string text)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static RegistryCredentials Decode(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         try

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>A secret or config of a task, and its file in a container. Immutable.</summary>
 public sealed record FileReference
@@ -11,7 +11,9 @@ public sealed record FileReference
     /// <summary>The permissions 0444: all users can read the file.</summary>
     public const uint DefaultMode = 0x124;
 
-    internal FileReference(string name, string? fileName = null)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public FileReference(string name, string? fileName = null)
     {
         Name = name;
         HasFile = fileName is not null;
@@ -28,13 +30,13 @@ public sealed record FileReference
     internal string FileName { get; private init; }
 
     /// <summary>Gets the id of the user who owns the file. Default: 0.</summary>
-    public string Uid { get; internal init; } = "0";
+    public string Uid { get; init; } = "0";
 
     /// <summary>Gets the id of the group that owns the file. Default: 0.</summary>
-    public string Gid { get; internal init; } = "0";
+    public string Gid { get; init; } = "0";
 
     /// <summary>Gets the permissions of the file. Default: <see cref="DefaultMode"/>.</summary>
-    public uint Mode { get; internal init; } = DefaultMode;
+    public uint Mode { get; init; } = DefaultMode;
 
     /// <summary>Parses references to secrets or configs.</summary>
     /// <param name="text">NAME[:TARGET], separated by commas. Or the fields of one file as KEY=VALUE, separated by commas.</param>

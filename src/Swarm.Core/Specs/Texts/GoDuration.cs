@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses and formats durations as Go does: 5s, 1.5h, 2160h0m0s, 300ms. The precision is 100 ns. Thread-safe.</summary>
 public static class GoDuration
@@ -107,7 +107,9 @@ public static class GoDuration
     }
 
     /// <summary>Converts a duration to its form in a spec. Null stays null.</summary>
-    internal static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 
     private static string Number(decimal value) => value.ToString("0.#########", CultureInfo.InvariantCulture);
 

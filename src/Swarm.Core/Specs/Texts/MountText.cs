@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
-using Swarm.Core;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses mounts in the formats of Docker. Thread-safe.</summary>
 public static class MountText
@@ -81,7 +81,9 @@ public static class MountText
 
     /// <summary>Sets what happens to the mounts below a bound path.</summary>
     /// <returns>False if the word is unknown. It then has the effect of <c>enabled</c>.</returns>
-    internal static bool SetRecursion(Mount.Types.BindOptions options, string word)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool SetRecursion(Mount.Types.BindOptions options, string word)
     {
         options.Nonrecursive = word == "disabled";
         options.Readonlynonrecursive = word == "writable";

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses the networks of a service, and the addresses of networks. Thread-safe.</summary>
 public static class NetworkText

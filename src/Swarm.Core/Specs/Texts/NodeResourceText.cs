@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core.Internal;
 
 /// <summary>
 /// Parses the generic resources of a node. SwarmKit's <c>--generic-node-resources</c> has the same format. Thread-safe.
@@ -15,7 +15,8 @@ namespace Swarm.Specs;
 /// are separated by <c>+</c>. The name can also be a device of the Container Device Interface, such as
 /// <c>gpu=nvidia.com/gpu=0</c>, or the UUID of a GPU of NVIDIA.</para>
 /// </remarks>
-internal static class NodeResourceText
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class NodeResourceText
 {
     /// <summary>Parses the resources of a node.</summary>
     /// <param name="texts">Texts with one or more resources, separated by commas.</param>

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>A published port of a service, with the options that SwarmKit's API does not have. Do not change the port.</summary>
 /// <param name="Port">The port.</param>

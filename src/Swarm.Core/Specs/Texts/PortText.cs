@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using Swarm.Api;
-using Swarm.Core;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses ports in two formats: NAME:TARGET[/PROTOCOL][:PUBLISHED], and target=…,published=…,mode=…. Thread-safe.</summary>
 public static class PortText
@@ -97,7 +97,9 @@ public static class PortText
     /// <summary>Parses a port number.</summary>
     /// <param name="digits">The text.</param>
     /// <returns>The number, from 0 to 65535.</returns>
-    internal static uint ReadNumber(string digits)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static uint ReadNumber(string digits)
     {
         bool ok = ushort.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ushort number);
         TextRules.PortNumber.Require(ok, digits);
@@ -107,7 +109,9 @@ public static class PortText
     /// <summary>Parses the mode of a published port.</summary>
     /// <param name="name">The text.</param>
     /// <returns>The mode.</returns>
-    internal static PublishMode ReadMode(string name)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static PublishMode ReadMode(string name)
     {
         TextRules.PortMode.Require(name is "host" or "ingress");
         return name == "host" ? PublishMode.Host : PublishMode.Ingress;
@@ -116,7 +120,9 @@ public static class PortText
     /// <summary>Parses a protocol.</summary>
     /// <param name="name">The text, in any case.</param>
     /// <returns>The protocol.</returns>
-    internal static Protocol ReadProtocol(string name) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static Protocol ReadProtocol(string name) =>
         name.ToLowerInvariant() switch
         {
             "tcp" => Protocol.Tcp,

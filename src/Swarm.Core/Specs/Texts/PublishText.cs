@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
-using Swarm.Core;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses published ports in the formats of Docker. Thread-safe.</summary>
 /// <remarks>

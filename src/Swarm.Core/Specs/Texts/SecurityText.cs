@@ -2,11 +2,10 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Core;
 using AppArmorMode = Swarm.Api.Privileges.Types.AppArmorOpts.Types.AppArmorMode;
 using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses security options of containers. <c>docker run --security-opt</c> has the same format. Thread-safe.</summary>
 public static class SecurityText

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Parses settings of tasks: kernel limits, additional hosts, generic resources and placement preferences. Thread-safe.</summary>
 public static class TaskText
@@ -75,19 +75,25 @@ public static class TaskText
     }
 
     /// <summary>Converts NAME:ADDRESS to a line of a hosts file. Does not check the address.</summary>
-    internal static string ToHostLine(string text)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string ToHostLine(string text)
     {
         string[] parts = text.Split(':', 2);
         return $"{parts[1]} {parts[0]}";
     }
 
     /// <summary>Creates a generic resource that has a number. Does not check the values.</summary>
-    internal static GenericResource ToResource(string kind, long count) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static GenericResource ToResource(string kind, long count) =>
         new()
         {
             DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
         };
 
     /// <summary>Creates the preference that distributes tasks over the values of a label. Does not check the label.</summary>
-    internal static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };
 }

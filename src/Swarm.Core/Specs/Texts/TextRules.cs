@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// The rules for texts from which specs are created. Each message describes the valid format. It does not repeat the complete text, so a

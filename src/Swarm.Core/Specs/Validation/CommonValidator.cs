@@ -2,10 +2,10 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Enum = System.Enum;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates values that specs of several kinds contain: names, drivers, durations and enum values.</summary>
 internal static class CommonValidator

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates container specs, without access to the store.</summary>
 internal static class ContainerSpecValidator

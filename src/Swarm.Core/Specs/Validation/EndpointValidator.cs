@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates the published ports of one service.</summary>
 internal static class EndpointValidator

@@ -2,9 +2,8 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates tasks that are not containers. For tasks of the kind "process", it also validates the payload.</summary>
 internal static class GenericRuntimeValidator

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates network specs, without access to the store.</summary>
 internal static class NetworkSpecValidator

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates service specs, without access to the store.</summary>
 internal static class ServiceSpecValidator

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates stop signals. The names are the signals of Linux.</summary>
 internal static class Signals

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Frozen;
 using System.Globalization;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// Explains errors of specs in plain words. The messages of some <see cref="SpecRules"/> must be equal to SwarmKit's messages, because

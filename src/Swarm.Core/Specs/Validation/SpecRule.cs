@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// A rule for specs. <see cref="SpecRules"/> and <see cref="TextRules"/> contain all rules of this package. Immutable.

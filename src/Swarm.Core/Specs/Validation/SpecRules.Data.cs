@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <content>Rules of secrets, configs, templates and the cluster.</content>
 public static partial class SpecRules

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <content>Rules of networks, and of the networks of a service.</content>
 public static partial class SpecRules

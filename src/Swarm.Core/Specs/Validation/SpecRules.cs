@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using static Swarm.Core.SwarmErrorCode;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// The rules that <see cref="SpecValidator"/> checks. Managers use the same rules. If SwarmKit has the same rule, the message is the same.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>
 /// Validates specs without a connection to a cluster. Managers use the same validation. They also check the references to other objects,
@@ -14,7 +15,9 @@ namespace Swarm.Specs;
 public static class SpecValidator
 {
     /// <summary>The size limit for the data of a secret, in bytes: 500 KiB. The data must be smaller.</summary>
-    internal const int SecretBytesLimit = 500 * 1024;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int SecretBytesLimit = 500 * 1024;
 
     /// <summary>The size limit for the data of a config, in bytes: 1000 KiB. The data must be smaller.</summary>
     internal const int ConfigBytesLimit = 1000 * 1024;
@@ -139,7 +142,9 @@ public static class SpecValidator
     /// <param name="secrets">The secrets of the service, by id.</param>
     /// <param name="configs">The configs of the service, by id.</param>
     /// <exception cref="SwarmException">A value is missing. The reason is the id of <see cref="SpecRules.Template"/>.</exception>
-    internal static void ValidateTemplates(
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void ValidateTemplates(
         ServiceSpec spec,
         IReadOnlyDictionary<string, Secret> secrets,
         IReadOnlyDictionary<string, Config> configs

@@ -4,9 +4,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Core;
 
-namespace Swarm.Specs;
+namespace Swarm.Core;
 
 /// <summary>Validates templates, and the length of the texts that programs get. An error would make each task fail.</summary>
 internal static class TemplateValidator

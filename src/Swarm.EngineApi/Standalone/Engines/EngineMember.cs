@@ -2,11 +2,12 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.Runtime.Docker;
+using Swarm.Runtime.Docker.Internal;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.EngineApi.Standalone.Engines;

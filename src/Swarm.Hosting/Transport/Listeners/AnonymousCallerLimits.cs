@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Limits for callers without a certificate of the cluster. Such a caller can only join the cluster, which needs few resources. These

@@ -8,8 +8,10 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// HTTP middleware that rejects calls before their body is read. The path and the certificate of the connection are sufficient for this

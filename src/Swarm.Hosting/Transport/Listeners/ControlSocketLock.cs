@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net.Sockets;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 using Swarm.Unix;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting.Internal;
 
 /// <summary>
 /// Locks the path of a control socket while a manager creates the socket. The lock is a file beside the socket. <see cref="Dispose"/>
@@ -14,7 +15,8 @@ namespace Swarm.Rpc.Server;
 /// Two managers could start at the same time and both find the socket of a stopped manager. Without the lock, the second manager could
 /// delete the new socket of the first one.
 /// </remarks>
-internal sealed class ControlSocketLock : IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ControlSocketLock : IDisposable
 {
     private const string Suffix = ".lock";
 

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Swarm.Core;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// HTTP middleware that measures gRPC calls with the names and labels of the Prometheus library for Go, which SwarmKit uses. Existing

@@ -3,7 +3,7 @@ using System.IO.Pipelines;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Lets few TLS handshakes run at the same time. Handshakes need much memory, and the processors limit their rate anyway. A connection waits

@@ -14,8 +14,9 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Creates a Kestrel server with one end point. The remote API and the control socket serve the same methods with different permissions.
@@ -113,7 +114,7 @@ internal static class KestrelListener
         limits.Http2.InitialStreamWindowSize = 192 * 1024;
 
         // The rewriter of the control socket depends on this table size.
-        limits.Http2.HeaderTableSize = Http2.AuthorityRewriter.HeaderTableSize;
+        limits.Http2.HeaderTableSize = Swarm.Hosting.AuthorityRewriter.HeaderTableSize;
 
         // Streams can stay open for days without messages, and messages have their own size limit. Pings detect disconnected peers.
         // CallGate sets stricter limits for anonymous callers, and removes the minimum rate for nodes.

@@ -20,11 +20,11 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Core;
-using Swarm.Rpc.Server.Http2;
-using Swarm.Rpc.Tls;
-using Swarm.Security;
+using Swarm.Hosting.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// The gRPC server of a manager. It serves the remote API over mutual TLS, and a control socket. On the remote API, a caller without a
@@ -417,42 +417,5 @@ public sealed class RpcServer : IAsyncDisposable
         public static readonly Http2Assumed Instance = new();
 
         public ReadOnlyMemory<byte> ApplicationProtocol => SslApplicationProtocol.Http2.Protocol;
-    }
-}
-
-/// <summary>Creates the file of a control socket with its permissions.</summary>
-internal static class PrivateSocket
-{
-    /// <summary>
-    /// Creates and binds the socket. Only its owner can open it. Nobody can connect before the permissions are set, because the socket does
-    /// not listen yet.
-    /// </summary>
-    public static Socket Bind(EndPoint endPoint)
-    {
-        string path = ((UnixDomainSocketEndPoint)endPoint).ToString()!;
-        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        try
-        {
-            const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            if (OperatingSystem.IsLinux())
-            {
-                // Linux creates the file with the permissions of the socket. Another user could replace the file before a later change.
-                using var handle = new SafeFileHandle(socket.Handle, ownsHandle: false);
-                File.SetUnixFileMode(handle, ownerOnly);
-            }
-
-            socket.Bind(endPoint);
-            if (!OperatingSystem.IsWindows() && !OperatingSystem.IsLinux())
-            {
-                File.SetUnixFileMode(path, ownerOnly);
-            }
-
-            return socket;
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
     }
 }

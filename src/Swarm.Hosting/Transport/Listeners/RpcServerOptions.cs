@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server;
+namespace Swarm.Hosting;
 
 /// <summary>Options for an <see cref="RpcServer"/>. Do not change them after the server is created.</summary>
 public sealed class RpcServerOptions : CallerRules

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Microsoft.AspNetCore.Hosting;
 

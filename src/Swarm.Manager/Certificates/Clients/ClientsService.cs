@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Security;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -2,7 +2,7 @@
 using System.Collections.ObjectModel;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

@@ -2,7 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Manager;

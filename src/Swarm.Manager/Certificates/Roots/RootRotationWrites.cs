@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>The open log of one manager, with its initial state and keys. Dispose it after the Raft node that writes to it.</summary>
-internal sealed class ManagerDisk : IDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ManagerDisk : IDisposable
 {
     private readonly MembersFile _file;
 
@@ -18,7 +20,7 @@ internal sealed class ManagerDisk : IDisposable
         RaftMemberTable members
     ) => (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
 
-    public RaftDisk Log { get; }
+    internal RaftDisk Log { get; }
 
     /// <summary>The cluster id and the Raft id that the log belongs to.</summary>
     public LogIdentity Identity { get; }
@@ -27,20 +29,20 @@ internal sealed class ManagerDisk : IDisposable
     public RaftInitialState Initial { get; }
 
     /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
-    public IReadOnlyList<string> Losses { get; internal init; } = [];
+    internal IReadOnlyList<string> Losses { get; init; } = [];
 
     /// <summary>The encryption keys of the log.</summary>
-    public ManagerKeys Keys { get; }
+    internal ManagerKeys Keys { get; }
 
     /// <summary>The members that are known before the log is applied.</summary>
-    public RaftMemberTable Members { get; }
+    internal RaftMemberTable Members { get; }
 
     /// <summary>The nodes that were managers until this start made its manager the only one.</summary>
     internal IReadOnlyList<string> LostManagers { get; init; } = [];
 
     /// <summary>Saves the members for the next start.</summary>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
-    public void SaveMembers() => _file.Save(Members);
+    internal void SaveMembers() => _file.Save(Members);
 
     /// <summary>Closes the log.</summary>
     public void Dispose() => Log.Dispose();

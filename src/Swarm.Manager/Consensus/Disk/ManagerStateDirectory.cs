@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -49,10 +51,14 @@ public sealed class ManagerStateDirectory
     /// True if the directory contains the keys of a manager. Then open the keys before the node's certificate, because the private key may
     /// be encrypted with them. False if the manager has not completed its join, because then the private key is not encrypted yet.
     /// </summary>
-    internal bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
 
     /// <summary>True if the directory contains files of a manager, or of a manager that has not completed its join.</summary>
-    internal bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
 
     private string JoiningPath => System.IO.Path.Combine(Path, JoiningName);
 
@@ -63,7 +69,9 @@ public sealed class ManagerStateDirectory
     /// </summary>
     /// <param name="joined">The response of the leader.</param>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal void SaveJoinResponse(JoinResponse joined)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void SaveJoinResponse(JoinResponse joined)
     {
         ArgumentNullException.ThrowIfNull(joined);
         TranslateErrors(() =>
@@ -79,7 +87,9 @@ public sealed class ManagerStateDirectory
     /// <returns>The response. Null if there is none.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged.</exception>
-    internal JoinResponse? LoadJoinResponse() =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public JoinResponse? LoadJoinResponse() =>
         TranslateErrors(() =>
         {
             if (!_files.Exists(JoiningPath))
@@ -111,14 +121,18 @@ public sealed class ManagerStateDirectory
     /// <returns>The keys. Dispose them after the log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the manager is locked and the unlock key is
     /// missing or wrong, or the file is damaged. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal ManagerKeys OpenKeys(UnlockKey? unlockKey) => TranslateErrors(() => ManagerKeys.Open(Path, unlockKey, _files, _random));
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerKeys OpenKeys(UnlockKey? unlockKey) => TranslateErrors(() => ManagerKeys.Open(Path, unlockKey, _files, _random));
 
     /// <summary>Opens the existing log of a manager.</summary>
     /// <param name="keys">The keys of the manager.</param>
     /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
     /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal ManagerDisk? OpenLog(ManagerKeys keys)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerDisk? OpenLog(ManagerKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return TranslateErrors(() =>
@@ -139,7 +153,9 @@ public sealed class ManagerStateDirectory
     /// <returns>The store, with all changes that this manager knows to be committed.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
     /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal StoreView ReadStore(ManagerKeys keys)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public StoreView ReadStore(ManagerKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return TranslateErrors(() =>
@@ -161,7 +177,9 @@ public sealed class ManagerStateDirectory
     /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, the keys cannot decrypt it, or
     /// the manager is not a member after the last entry. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         ManagerDisk? found = OpenLog(keys);
@@ -182,7 +200,9 @@ public sealed class ManagerStateDirectory
     /// <param name="first">The member. Its Raft id must not be 0.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal ManagerDisk CreateCluster(ManagerKeys keys, string clusterId, RaftMember first)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerDisk CreateCluster(ManagerKeys keys, string clusterId, RaftMember first)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(first);
@@ -205,7 +225,9 @@ public sealed class ManagerStateDirectory
     /// <param name="joined">The response of the leader.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal ManagerDisk CreateJoined(ManagerKeys keys, string clusterId, JoinResponse joined)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ManagerDisk CreateJoined(ManagerKeys keys, string clusterId, JoinResponse joined)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(joined);
@@ -226,7 +248,9 @@ public sealed class ManagerStateDirectory
     /// interrupted, the remaining files do not count as a manager, and the node can join again.
     /// </summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    internal void Remove() =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Remove() =>
         TranslateErrors(() =>
         {
             if (!HasState && !HasLog())

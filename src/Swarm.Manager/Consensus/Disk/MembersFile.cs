@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Raft.Grpc;
+using Swarm.Manager.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Manager;

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Store.Writer;
+using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using Swarm.Store.Writer;
+using Swarm.Store.Internal;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager;

@@ -2,7 +2,9 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

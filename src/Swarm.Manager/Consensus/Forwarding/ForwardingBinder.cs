@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Forwards calls to the leader, so that clients can use any manager. If this manager is the leader, it executes the calls itself. The
@@ -18,7 +18,8 @@ namespace Swarm.Manager;
 /// If the outcome is unknown, the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. If the leader changes, open streams end with
 /// <see cref="SwarmErrorCode.Unavailable"/>.
 /// </remarks>
-internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 {
     /// <summary>The error message if there is no leader. SwarmKit uses the same text.</summary>
     public const string NoLeader =
@@ -48,7 +49,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <param name="options">Settings. Default: the default values.</param>
     /// <param name="logger">Receives messages about leadership changes. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
-    public LeaderForwarding(
+    internal LeaderForwarding(
         ILeaderResolver resolver,
         IRpcConnector connector,
         Mailbox mailbox,
@@ -66,18 +67,20 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         OnChanged(this, EventArgs.Empty);
     }
 
+    /// <summary>Raised when the way to the leader has changed.</summary>
     public event EventHandler? Changed;
 
+    /// <summary>Gets the way to the leader. Null if no leader is known.</summary>
     public LeaderRoute? Current => GetRoute(out _, null);
 
     /// <summary>True if this manager can execute or forward calls now: it is the leader, or knows the leader.</summary>
-    public bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
+    internal bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
 
     /// <summary>
     /// The time since which this manager knows no leader. Null if there is a leader. After a restart without a leader, it is the time of
     /// the start.
     /// </summary>
-    public DateTimeOffset? NoLeaderSince
+    internal DateTimeOffset? NoLeaderSince
     {
         get
         {
@@ -98,7 +101,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
     /// <summary>Adds forwarding to a service that only the leader can execute.</summary>
     /// <returns>The service. All its calls run on the leader.</returns>
-    public ServerServiceDefinition Wrap(ServerServiceDefinition service)
+    internal ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
         ArgumentNullException.ThrowIfNull(service);
         var binder = new ForwardingBinder(this);
@@ -106,6 +109,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         return binder.Build();
     }
 
+    /// <summary>Waits before the next attempt to reach the leader.</summary>
     public Task PauseAsync(CancellationToken end) => PauseAsync(Options.RetryDelay, end);
 
     /// <summary>Stops the forwarding. Calls in progress and waiting calls fail.</summary>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager.Internal;
+
 namespace Swarm.Manager;
 
 /// <summary>Options for <see cref="LeaderForwarding"/>.</summary>

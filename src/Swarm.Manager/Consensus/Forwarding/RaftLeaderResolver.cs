@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;
 using Swarm.Store;

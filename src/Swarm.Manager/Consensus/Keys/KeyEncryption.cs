@@ -2,7 +2,7 @@
 using System.Security.Cryptography;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Manager.Keys;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Encrypts small data that changes rarely, such as key files. Uses AES-256-GCM. A random nonce of 96 bits precedes the text. This is safe

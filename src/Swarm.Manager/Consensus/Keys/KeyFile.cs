@@ -3,9 +3,9 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Swarm.Core;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Manager.Keys;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Reads and writes the key file of a manager. All numbers are little-endian. Header: magic "SwarmKey" (8 bytes), format version 1 (4),

@@ -2,9 +2,9 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Manager.Keys;
+namespace Swarm.Manager;
 
 /// <summary>
 /// The content of a manager's key file: the data keys and the unlock key. Immutable. A change creates a new key ring, which takes effect

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
-using Swarm.Manager.Keys;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Manager;
 
@@ -175,7 +176,9 @@ public sealed class ManagerKeys : IDisposable
     /// <returns>True if the unlock key changed.</returns>
     /// <exception cref="LogIOException">A disk operation failed. The file may be encrypted with the old or the new key. Call the method
     /// again.</exception>
-    internal bool SetUnlockKey(UnlockKey? unlockKey, ulong version)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool SetUnlockKey(UnlockKey? unlockKey, ulong version)
     {
         lock (_lock)
         {

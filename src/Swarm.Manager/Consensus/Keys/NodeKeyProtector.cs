@@ -3,9 +3,10 @@ using System.Buffers.Binary;
 using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Manager.Keys;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Encrypts private keys of the node with keys that are derived from the data keys. So the unlock key encrypts only one file, and can be

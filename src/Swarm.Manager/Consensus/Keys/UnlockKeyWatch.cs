@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -28,7 +29,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     /// <param name="feed">The committed changes of the store.</param>
     /// <param name="keys">The keys of the manager.</param>
     /// <param name="mailbox">Runs the work, including disk operations.</param>
-    /// <param name="changed">Called in the mailbox after a change. It must call <see cref="Swarm.Security.CertificateDirectory.Reprotect"/>
+    /// <param name="changed">Called in the mailbox after a change. It must call <see cref="Swarm.Rpc.CertificateDirectory.Reprotect"/>
     /// and <see cref="Swarm.Raft.Storage.RaftDiskStorage.RotateSoon"/>. If the manager was not locked before, it must also renew the
     /// certificate.</param>
     /// <param name="logger">Receives errors. Default: no logs.</param>
@@ -133,9 +134,3 @@ internal static partial class KeysLog
     )]
     public static partial void UnlockKeyNotApplied(ILogger logger, string file, string reason, Exception cause);
 }
-
-/// <summary>The effect of <see cref="UnlockKeyWatch"/> on the keys of a manager.</summary>
-/// <param name="WasLocked">True if the manager was locked before the change.</param>
-/// <param name="IsLocked">True if the manager is locked now. If it was not locked before, its private keys were stored without encryption.
-/// Then the manager should get a new certificate.</param>
-internal readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Adds managers to the cluster and removes them. Works only on the leader. Thread-safe.</summary>
-internal interface IManagerMembership
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface IManagerMembership
 {
     /// <summary>
     /// Adds the manager of a node to the Raft group, or changes its address. The manager must respond at the address. A repeated call

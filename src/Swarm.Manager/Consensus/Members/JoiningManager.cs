@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Reflection;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Raft.Grpc;
 using Swarm.Rpc;
-using Swarm.Security;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Joins this node to the managers of a cluster. The leader calls the new manager back before it adds the manager, so the new manager must
 /// already serve <see cref="Services"/>. Thread-safe.
 /// </summary>
-internal sealed class JoiningManager : IAsyncDisposable
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class JoiningManager : IAsyncDisposable
 {
     private readonly RaftTransport _transport;
     private readonly IRpcConnector _connector;
@@ -96,6 +96,7 @@ internal sealed class JoiningManager : IAsyncDisposable
         }
     }
 
+    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
 
     // Our managers send the exact error code. A manager that stops during the call responds with Unavailable, but the leader may have added

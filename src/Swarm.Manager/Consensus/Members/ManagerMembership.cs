@@ -3,10 +3,10 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
+using Swarm.Raft.Internal;
 using Swarm.Rpc;
-using Swarm.Specs;
 using Swarm.Store;
 
 namespace Swarm.Manager;

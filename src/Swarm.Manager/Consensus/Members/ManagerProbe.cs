@@ -1,21 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Raft.Grpc;
 using Swarm.Rpc;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Calls a manager that wants to join, at the address that it reported.</summary>
 /// <remarks>
 /// The connection requires the node's own id. Several machines can share one address, for example behind NAT. Then another manager could respond
 /// at this address, and the group would get a member that no other member can reach.
 /// </remarks>
-internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
 {
     /// <summary>The maximum time to reach a manager at an address, as in SwarmKit.</summary>
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(2);
 
@@ -23,7 +24,7 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
 
     /// <summary>Checks that the manager is reachable and ready. Returns false for a SwarmKit manager.</summary>
     /// <exception cref="SwarmException">The manager is not reachable, or not ready.</exception>
-    public async Task<bool> IsNativeAsync(string nodeId, string address)
+    internal async Task<bool> IsNativeAsync(string nodeId, string address)
     {
         await using IRpcConnection connection = connector.Connect(address, nodeId);
         DateTime deadline = Deadline;
@@ -94,7 +95,7 @@ internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
     }
 
     /// <summary>Returns whether the manager of a member responds, but does not know its own Raft id.</summary>
-    public async Task<bool> HasNoLogAsync(RaftMember member, string address)
+    internal async Task<bool> HasNoLogAsync(RaftMember member, string address)
     {
         await using IRpcConnection connection = connector.Connect(address, member.NodeId);
         try

@@ -3,9 +3,10 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Rpc;
-using Swarm.Security;
 
 namespace Swarm.Manager;
 

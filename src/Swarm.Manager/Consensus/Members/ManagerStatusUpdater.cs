@@ -2,7 +2,9 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
+using Swarm.Raft.Internal;
 using Swarm.Store;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 

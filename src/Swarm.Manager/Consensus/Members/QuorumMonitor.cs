@@ -3,7 +3,8 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Specs;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;

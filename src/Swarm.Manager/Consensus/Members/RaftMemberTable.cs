@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// The members of the Raft group. The table is part of the replicated state and changes with committed membership changes and snapshots. It
 /// keeps the ids of removed members forever, because these ids must not be used again. The software of each member, and addresses that
 /// members reported while there was no leader, are local data of this manager. Thread-safe.
 /// </summary>
-internal sealed class RaftMemberTable : IRaftPeerResolver
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class RaftMemberTable : IRaftPeerResolver
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, RaftMember> _members = [];
@@ -60,7 +61,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>The software of each member, as far as it is known. Save it for the next start.</summary>
-    public IReadOnlyDictionary<ulong, RaftPeerKind> Kinds
+    internal IReadOnlyDictionary<ulong, RaftPeerKind> Kinds
     {
         get
         {
@@ -72,7 +73,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>The Raft ids of removed members. These ids must not be used again.</summary>
-    public IReadOnlyList<ulong> RemovedIds
+    internal IReadOnlyList<ulong> RemovedIds
     {
         get
         {
@@ -83,6 +84,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
+    /// <summary>Gets a member. Null if it is not known.</summary>
     public RaftPeer? Find(ulong id)
     {
         lock (_gate)
@@ -102,7 +104,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     /// </summary>
     /// <param name="id">The Raft id of the member.</param>
     /// <param name="address">The address, as HOST:PORT.</param>
-    public void ReportAddress(ulong id, string address)
+    internal void ReportAddress(ulong id, string address)
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         lock (_gate)
@@ -161,6 +163,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     /// <returns>The member. Null if the node is not a member.</returns>
     public RaftMember? FindByNode(string nodeId) => All.FirstOrDefault(member => member.NodeId == nodeId);
 
+    /// <summary>Gets whether a member was removed from the group.</summary>
     public bool IsRemoved(ulong id)
     {
         lock (_gate)
@@ -169,6 +172,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
+    /// <summary>Records which implementation a member runs.</summary>
     public void SetKind(ulong id, RaftPeerKind kind)
     {
         lock (_gate)
@@ -184,6 +188,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
+    /// <summary>Records that another member says that this member was removed.</summary>
     public void ReportRemoved(ulong by, bool withNode)
     {
         lock (_gate)
@@ -200,7 +205,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
 
     /// <summary>Corrects an earlier <see cref="ReportRemoved"/>: the other member says that this member belongs to the group.</summary>
     /// <param name="by">The Raft id of the other member.</param>
-    public void ReportMember(ulong by)
+    internal void ReportMember(ulong by)
     {
         lock (_gate)
         {
@@ -211,7 +216,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     /// <summary>Replaces all members, for example with the members of a snapshot or of a join response.</summary>
     /// <param name="members">The new members.</param>
     /// <param name="removed">Raft ids that must not be used again. An id is listed twice if a majority agreed to its removal.</param>
-    public void Reset(IEnumerable<RaftMember> members, IEnumerable<ulong> removed)
+    internal void Reset(IEnumerable<RaftMember> members, IEnumerable<ulong> removed)
     {
         ArgumentNullException.ThrowIfNull(members);
         ArgumentNullException.ThrowIfNull(removed);

@@ -3,7 +3,8 @@ using System.Net;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Manager.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 

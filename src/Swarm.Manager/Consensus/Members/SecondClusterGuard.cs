@@ -1,20 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>
 /// Rejects requests to a new cluster while managers of another cluster call it. This happens if a manager has lost its state directory, and is
 /// started with the options that once created the cluster. Thread-safe.
 /// </summary>
 /// <remarks>Anybody can forge the certificate of such a call. So the guard never stops a cluster that has a second node or is in use.</remarks>
-internal sealed class SecondClusterGuard(StoreWriter writer, TimeProvider time, ILogger logger) : Interceptor
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class SecondClusterGuard(StoreWriter writer, TimeProvider time, ILogger logger) : Interceptor
 {
     // Managers call a missing member every few seconds.
     private static readonly TimeSpan CallInterval = TimeSpan.FromMinutes(1);
@@ -54,6 +57,7 @@ internal sealed class SecondClusterGuard(StoreWriter writer, TimeProvider time, 
         }
     }
 
+    /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request,
         ServerCallContext context,

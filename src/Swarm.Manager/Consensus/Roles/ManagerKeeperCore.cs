@@ -2,9 +2,8 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi;
-using Swarm.Security;
-using Swarm.Specs;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
 using Swarm.Store;
 using static Swarm.Manager.ManagerCandidates;
 using NodeState = Swarm.Api.NodeStatus.Types.State;

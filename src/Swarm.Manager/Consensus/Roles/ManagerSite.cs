@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Manager;
+namespace Swarm.Manager.Internal;
 
 /// <summary>The machine and the zone of a manager, or of a node that can become a manager.</summary>
 /// <param name="node">The node.</param>
 /// <param name="address">The address of its manager, as HOST:PORT.</param>
-internal sealed class ManagerSite(Node node, string address)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class ManagerSite(Node node, string address)
 {
     /// <summary>
     /// The engine label of a node that the leader may promote by itself. The value is the address that the node would advertise as a
@@ -27,16 +29,16 @@ internal sealed class ManagerSite(Node node, string address)
         ?? node.Description?.Engine?.Labels.GetValueOrDefault(ZoneLabel)
         ?? "";
 
-    public Node Node => node;
+    internal Node Node => node;
 
     /// <summary>True if only programs on the same machine can reach the address.</summary>
-    public bool IsLoopback => _host == Loopback;
+    internal bool IsLoopback => _host == Loopback;
 
     /// <summary>Gets the value of <see cref="Label"/>. Empty if the leader must not promote the node.</summary>
-    public static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
+    internal static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
     /// <summary>Gets a key that is equal for a node and its successor: the address and the host name. Empty if the node can have none.</summary>
-    public static string GetMachine(Node? node) =>
+    internal static string GetMachine(Node? node) =>
         node?.Description?.Hostname is { Length: > 0 } name
         && GetOfferedAddress(node) is { Length: > 0 } offered
         && !offered.EndsWith(":0", StringComparison.Ordinal)
@@ -47,7 +49,7 @@ internal sealed class ManagerSite(Node node, string address)
     /// <param name="former">A node that is DOWN.</param>
     /// <param name="next">A node that is READY.</param>
     /// <param name="maxOverlap">The maximum time from the later join of both nodes to the last change of the former node.</param>
-    public static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
+    internal static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
     {
         // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
         DateTimeOffset? lastChange = former.Meta?.UpdatedAt.ToTime();
@@ -57,7 +59,7 @@ internal sealed class ManagerSite(Node node, string address)
     }
 
     /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>
-    public int Overlap(IEnumerable<ManagerSite> sites) =>
+    internal int Overlap(IEnumerable<ManagerSite> sites) =>
         sites
             .Where(other => other != this)
             .Sum(other =>
@@ -67,7 +69,7 @@ internal sealed class ManagerSite(Node node, string address)
             );
 
     /// <summary>Checks whether another site has the same overlap with all sites.</summary>
-    public bool IsSameAs(ManagerSite other) =>
+    internal bool IsSameAs(ManagerSite other) =>
         _host == other._host && _zone == other._zone && node.Description?.Hostname == other.Node.Description?.Hostname;
 
     private static bool HaveSameName(Node a, Node b) =>

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>The connection to one member, with everything that its calls share. Runs in the mailbox of the transport.</summary>
 /// <param name="Transport">The transport of this member.</param>

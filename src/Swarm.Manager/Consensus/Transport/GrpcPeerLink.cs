@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Core;
-using Swarm.Manager;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
+using Swarm.Raft;
 using Swarm.Rpc;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Sends messages to one member. Entries must keep their order. Other messages, such as heartbeats, votes and responses, can overtake them.

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Raft;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>Sends each message in a separate call, as SwarmKit does. Runs in the mailbox of the transport.</summary>
 /// <param name="peer">The connection to the member.</param>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Core.Internal;
+using Swarm.Raft;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Messages that wait for one member. The work queues of the local member add them, and the mailbox of the transport removes them. The

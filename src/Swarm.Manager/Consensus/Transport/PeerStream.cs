@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Raft.Grpc.Wire;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>Sends the messages of a queue on one long stream, to a member with this software. Runs in the mailbox of the transport.</summary>
 internal sealed class PeerStream

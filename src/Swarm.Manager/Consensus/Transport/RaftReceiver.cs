@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Raft;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Receives messages from other managers, with the services <c>docker.swarmkit.v1.Raft</c> and <c>swarm.ext.v1.RaftLink</c>. The

@@ -2,11 +2,11 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
-using Swarm.Manager;
+using Swarm.Core.Internal;
+using Swarm.Raft;
 using Swarm.Rpc;
-using Swarm.Security;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Sends Raft messages to other managers. Members with this software get long streams. SwarmKit members get a separate call for each

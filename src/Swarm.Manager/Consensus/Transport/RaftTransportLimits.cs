@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>The limits and timeouts of the <see cref="RaftTransport"/>.</summary>
 internal static class RaftTransportLimits

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Raft;
 
-namespace Swarm.Raft.Grpc;
+namespace Swarm.Manager;
 
 /// <summary>Sends a snapshot in chunks. As SwarmKit expects, each chunk repeats the message, and only the data is different.</summary>
 internal static class SnapshotSender

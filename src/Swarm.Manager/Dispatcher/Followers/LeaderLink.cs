@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
 

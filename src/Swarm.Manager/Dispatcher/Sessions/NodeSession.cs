@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Core;
+using Swarm.Core.Internal;
 using Phase = Swarm.Api.Ext.ServedNodeChange.Types.Phase;
 using State = Swarm.Api.NodeStatus.Types.State;
 

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>Finds the networks of an object, and chooses its addresses. Changes nothing that is stored.</summary>
 internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting, ChosenNumbers choices)

@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>
 /// A range of IP addresses, for example <c>10.0.1.0/24</c>. Addresses are numbers, so that they can be compared and counted.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>A network, its addresses, and the tasks and nodes that use it. Not thread-safe.</summary>
 internal sealed class AllocatedNetwork(string id)

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Creates the networks that each cluster has from the start: <c>ingress</c> for published ports, and <c>bridge</c> and <c>host</c>, which

@@ -5,7 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>
 /// All networks, and the objects that own their addresses. It contains nothing that does not follow from the stored objects, so each leader

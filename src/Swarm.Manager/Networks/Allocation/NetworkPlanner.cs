@@ -6,7 +6,7 @@ using Swarm.Core;
 using Swarm.Store;
 using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>Gives networks their address ranges, gateways and VXLAN numbers. Stores them in the same form as SwarmKit.</summary>
 internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choices)

@@ -3,10 +3,9 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Allocation;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Counts the addresses of networks. Thread-safe.</summary>
 internal static class NetworkUsage

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>Numbers that each have one owner: the addresses of a range, ports or VXLAN numbers. Not thread-safe.</summary>
 /// <remarks>

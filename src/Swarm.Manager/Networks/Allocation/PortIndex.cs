@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>The published ports of all services. Not thread-safe.</summary>
 /// <remarks>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>The used parts of a number space. Finds the next free part of any size without reading the other parts.</summary>
 /// <remarks>

@@ -5,7 +5,7 @@ using Swarm.Store;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>Gives services their published ports and virtual addresses. Stores them in the same form as SwarmKit.</summary>
 internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, ChosenNumbers choices)

@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>The addresses of one range of a network, and their owners. The numbers in the pool start at 0 for the first address.</summary>
 internal sealed class Subnet

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>The address ranges of all networks, and the pools from which new networks get their ranges. Not thread-safe.</summary>
 internal sealed class SubnetPools

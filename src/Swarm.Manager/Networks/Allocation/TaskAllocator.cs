@@ -2,12 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Allocation;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Allocates everything that objects need in networks: address ranges, VXLAN numbers, published ports, virtual addresses, and the addresses

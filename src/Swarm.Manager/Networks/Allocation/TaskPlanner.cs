@@ -3,10 +3,11 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>Gives new tasks their networks and addresses: NEW → PENDING. Stores them in the same form as SwarmKit.</summary>
 internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresses, WaitingList waiting)

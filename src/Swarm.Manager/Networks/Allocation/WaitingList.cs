@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Orchestration.Allocation;
+namespace Swarm.Manager;
 
 /// <summary>
 /// The objects that wait for addresses, ports or other objects. After a change, only the objects that wait for it are tried again, in the

@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 using Swarm.Store;
 
 namespace Swarm.Manager;

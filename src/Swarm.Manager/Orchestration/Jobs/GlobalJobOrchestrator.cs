@@ -2,12 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Runs one task of each global job to its completion on each node that is READY and ACTIVE and meets the constraints.</summary>
 /// <remarks>

@@ -2,9 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
+using Swarm.Manager.Internal;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>Selects the tasks of a job that are no longer needed as history.</summary>
 internal static class JobHistory

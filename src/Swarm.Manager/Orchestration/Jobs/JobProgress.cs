@@ -2,10 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>The progress of the current run of a job.</summary>
 /// <param name="HasEnded">Whether no task of the run runs or will run.</param>

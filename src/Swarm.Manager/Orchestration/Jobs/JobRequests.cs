@@ -7,10 +7,12 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Stores the runs that programs have requested, and the number of the last attempt of each job. The name of each resource is the kind, the

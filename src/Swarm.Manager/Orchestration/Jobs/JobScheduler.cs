@@ -2,13 +2,10 @@
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Starts the runs of jobs that have a schedule (<see cref="JobSchedule"/>), and the runs that programs have requested

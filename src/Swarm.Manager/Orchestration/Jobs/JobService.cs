@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api.Ext;
-using Swarm.Orchestration.Jobs;
 using Swarm.Store;
 
 namespace Swarm.Manager;

@@ -2,11 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Decides the next change of a slot of a job. First the tasks of earlier runs must stop. Then one task of the current run must complete.

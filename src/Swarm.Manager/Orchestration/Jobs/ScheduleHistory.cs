@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>Records what became of the planned times of a job. It does not know how a run is executed. Not thread-safe.</summary>
 /// <param name="status">The stored status. It changes.</param>

@@ -3,11 +3,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
-namespace Swarm.Orchestration.Jobs;
+namespace Swarm.Manager;
 
 /// <summary>The next step for a job with a schedule. It depends only on the store and the time.</summary>
 internal sealed class SchedulePlan

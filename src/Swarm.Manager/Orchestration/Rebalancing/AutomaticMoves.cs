@@ -3,12 +3,12 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Rebalancing;
+namespace Swarm.Manager;
 
 /// <summary>Requests the moves that spread the services whose code is part of the host programs. Not thread-safe.</summary>
 /// <remarks>

@@ -3,10 +3,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Rebalancing;
+namespace Swarm.Manager;
 
 /// <summary>The state of a move. It follows from the two tasks, so a new leader finds the same state.</summary>
 /// <param name="Result">The result.</param>

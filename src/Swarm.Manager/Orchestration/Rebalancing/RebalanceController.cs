@@ -3,12 +3,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
-namespace Swarm.Orchestration.Rebalancing;
+namespace Swarm.Manager;
 
 /// <summary>Makes the requested moves of tasks, a few at a time. Not thread-safe.</summary>
 /// <remarks>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Orchestration;
 using Swarm.Scheduler;
 
 namespace Swarm.Manager;

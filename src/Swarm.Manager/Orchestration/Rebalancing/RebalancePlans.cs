@@ -3,14 +3,13 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Scheduling;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Updates;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 using MountType = Swarm.Api.Mount.Types.Type;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Calculates which running tasks would be better on another node. Thread-safe.</summary>
 /// <remarks>

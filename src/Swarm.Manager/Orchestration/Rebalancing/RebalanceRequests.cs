@@ -8,7 +8,7 @@ using Swarm.Core;
 using Swarm.Store;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Stores the last request to move tasks, in two resources: one with the moves, and one with their progress. So the next leader continues,

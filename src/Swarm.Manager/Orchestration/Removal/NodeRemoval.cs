@@ -2,10 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Changes the tasks of removed nodes to ORPHANED. This releases their resources, and their services can replace them.</summary>
 /// <remarks>

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Removes the tasks of deleted services of any mode. Not thread-safe.</summary>
 /// <remarks>It sets their desired state to REMOVE. Then the agents stop the tasks, and the reaper deletes them.</remarks>

@@ -2,12 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Deletes tasks that are no longer needed. Not thread-safe.</summary>
 /// <remarks>

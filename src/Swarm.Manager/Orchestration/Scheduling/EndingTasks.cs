@@ -2,11 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Updates;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Scheduling;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Finds the running tasks that an update or a move ends soon: another task of their slot is starting. They do not count for spreading.

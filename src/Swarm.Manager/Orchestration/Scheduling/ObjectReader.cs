@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Scheduling;
+namespace Swarm.Manager;
 
 /// <summary>Lets placement plugins read the state of the store.</summary>
 internal sealed class ObjectReader(IStoreReader head) : IObjectReader

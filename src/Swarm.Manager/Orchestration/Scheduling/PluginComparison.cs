@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Manager.Internal;
 
-namespace Swarm.Orchestration.Scheduling;
+namespace Swarm.Manager;
 
 /// <summary>Compares the placement plugins that the managers report. See <see cref="PlacementPluginReport"/>.</summary>
 internal sealed class PluginComparison

@@ -2,12 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Scheduling;
-using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Assigns nodes to pending tasks: PENDING → ASSIGNED. If no node is suitable, <c>status.err</c> has the reason. Not thread-safe.

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>Checks whether a spec allows a node, without regard to the load of the node.</summary>
 internal static class NodeFit

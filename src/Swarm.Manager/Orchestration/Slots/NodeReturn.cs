@@ -2,10 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Lets a task continue if its node was DOWN, and returns before a replacement has started. Often, only the agent of the node was away. The

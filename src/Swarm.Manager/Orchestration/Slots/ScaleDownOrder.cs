@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Orchestration.Slots;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager;
 
 /// <summary>Selects the slots to remove when a service has too many.</summary>
 internal static class ScaleDownOrder

@@ -2,9 +2,8 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Updates;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>The data that an orchestrator keeps about a service. All of it can be rebuilt from the store.</summary>
 internal sealed class ServiceEntry(Service service)

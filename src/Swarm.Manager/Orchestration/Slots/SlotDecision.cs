@@ -2,7 +2,7 @@
 using Swarm.Api.Objects;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>The next change of a slot.</summary>
 /// <param name="Info">The current state of the slot.</param>

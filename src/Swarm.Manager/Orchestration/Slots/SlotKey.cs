@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>Identifies a slot, which has one running task of a service: a numbered slot, or a node for a global service.</summary>
 internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable<SlotKey>

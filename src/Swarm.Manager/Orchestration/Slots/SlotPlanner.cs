@@ -2,11 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Updates;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Decides the next change of a slot: replace a task that ended or must leave its node, start a waiting replacement, or stop a surplus

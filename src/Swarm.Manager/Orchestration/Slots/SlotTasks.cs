@@ -2,9 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Manager;
 
 /// <summary>The tasks of one slot, oldest first. Tasks with the desired state REMOVE are not included.</summary>
 internal sealed class SlotTasks

@@ -2,12 +2,12 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Slots;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 using static Swarm.Scheduler.PlacementReason;
 
-namespace Swarm.Orchestration.Updates;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Lets the old container of a slot run while the node of the new container pulls its image. Then the old container stops, and the new one

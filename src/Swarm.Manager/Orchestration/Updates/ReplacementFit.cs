@@ -3,12 +3,11 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Scheduling;
-using Swarm.Orchestration.Slots;
+using Swarm.Core.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Updates;
+namespace Swarm.Manager;
 
 /// <summary>Checks whether the new task of a slot would get a node after the old task has stopped.</summary>
 /// <remarks>

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Slots;
+using Swarm.Core.Internal;
 
-namespace Swarm.Orchestration;
+namespace Swarm.Manager.Internal;
 
 /// <summary>Checks whether tasks match the spec of their service. Thread-safe.</summary>
-internal static class TaskFreshness
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class TaskFreshness
 {
     private static readonly Placement NoPlacement = new();
 

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Orchestration.Updates;
+namespace Swarm.Manager;
 
 /// <summary>The rules for the update or the rollback of a service.</summary>
 /// <param name="Parallelism">The number of slots to update at the same time.</param>

@@ -2,14 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Work;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Orchestration.Updates;
+namespace Swarm.Manager;
 
 /// <summary>Updates the slots of a service to its spec, some at a time. Decides what happens if new tasks fail.</summary>
 /// <remarks>

@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Dns;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.State;

@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.State;
 
 namespace Swarm.Networking.Overlays;

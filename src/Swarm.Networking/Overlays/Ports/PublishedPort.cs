@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Net;
 using Swarm.Networking.Ipvs;
 
@@ -25,5 +26,7 @@ public sealed record PublishedPort(IpvsProtocol Protocol, ushort Port, string Se
     public IPAddress? HostAddress { get; init; }
 
     /// <summary>Whether tasks always see the balancer's address, also with <see cref="IsLocal"/> or <see cref="OverlayNetwork.KeptAddresses"/>.</summary>
-    internal bool IsTranslated { get; init; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsTranslated { get; init; }
 }

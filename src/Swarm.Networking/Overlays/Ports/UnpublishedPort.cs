@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Networking.Ipvs;
+using Swarm.Networking.Overlays;
 
-namespace Swarm.Networking.Overlays;
+namespace Swarm.Networking.Internal;
 
 /// <summary>A published port that does not work on this host.</summary>
 /// <param name="Protocol">The protocol.</param>
@@ -10,4 +12,5 @@ namespace Swarm.Networking.Overlays;
 /// What happened, then what to do, without the last full stop. Empty if the host does not have the address of
 /// <see cref="PublishedPort.HostAddress"/>.
 /// </param>
-internal sealed record UnpublishedPort(IpvsProtocol Protocol, ushort Port, string Reason);
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record UnpublishedPort(IpvsProtocol Protocol, ushort Port, string Reason);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 using System.Security.Cryptography;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
@@ -19,7 +21,9 @@ namespace Swarm.Raft.Storage;
 public sealed class AesGcmLogCipher : ILogCipher, IDisposable
 {
     /// <summary>The size of a data key: 32 bytes.</summary>
-    internal const int KeyBytes = 32;
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const int KeyBytes = 32;
 
     internal const int SaltBytes = 16;
     internal const int TagBytes = 16;

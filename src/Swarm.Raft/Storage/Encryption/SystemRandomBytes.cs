@@ -1,16 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma warning disable RS0030 // This I/O adapter uses the random generator of the operating system, for keys, salts and nonces.
+using System.ComponentModel;
 using System.Security.Cryptography;
+using Swarm.Raft.Storage;
 
-namespace Swarm.Raft.Storage;
+namespace Swarm.Raft.Internal;
 
 /// <summary>The random generator of the operating system. It has no state.</summary>
-internal sealed class SystemRandomBytes : IRandomBytes
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class SystemRandomBytes : IRandomBytes
 {
     /// <summary>The only instance.</summary>
     public static readonly SystemRandomBytes Instance = new();
 
     private SystemRandomBytes() { }
 
+    /// <inheritdoc/>
     public void Fill(Span<byte> bytes) => RandomNumberGenerator.Fill(bytes);
 }

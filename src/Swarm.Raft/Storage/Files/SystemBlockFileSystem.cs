@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Storage;
 

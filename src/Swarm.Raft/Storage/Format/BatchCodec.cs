@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
@@ -18,20 +19,20 @@ internal static class BatchCodec
     internal static void Write(Span<byte> body, ReadOnlySpan<LogEntry> entries, HardState? hardState)
     {
         var to = new SpanWriter(body);
-        to.UInt32(hardState is null ? 0 : HasHardState);
-        to.UInt32((uint)entries.Length);
+        to.WriteUInt32(hardState is null ? 0 : HasHardState);
+        to.WriteUInt32((uint)entries.Length);
         if (hardState is { } hard)
         {
             Preamble.Write(ref to, hard);
         }
 
-        to.UInt64(entries.IsEmpty ? 0 : entries[0].Index);
+        to.WriteUInt64(entries.IsEmpty ? 0 : entries[0].Index);
         foreach (ref readonly LogEntry entry in entries)
         {
-            to.UInt64(entry.Term);
-            to.UInt32((uint)entry.Data.Length);
-            to.UInt32((uint)entry.Type);
-            to.Bytes(entry.Data.Span);
+            to.WriteUInt64(entry.Term);
+            to.WriteUInt32((uint)entry.Data.Length);
+            to.WriteUInt32((uint)entry.Type);
+            to.WriteBytes(entry.Data.Span);
         }
     }
 
@@ -43,21 +44,21 @@ internal static class BatchCodec
     internal static HardState? Read(ArraySegment<byte> body, List<LogEntry> entries, string file, long offset)
     {
         var from = new BodyReader(body, file, offset);
-        uint flags = from.UInt32();
-        uint count = from.UInt32();
+        uint flags = from.ReadUInt32();
+        uint count = from.ReadUInt32();
         HardState? hard = (flags & HasHardState) != 0 ? Preamble.ReadHardState(ref from) : null;
-        ulong index = from.UInt64();
+        ulong index = from.ReadUInt64();
         for (uint i = 0; i < count; i++, index++)
         {
-            ulong term = from.UInt64();
-            uint length = from.UInt32();
-            uint type = from.UInt32();
+            ulong term = from.ReadUInt64();
+            uint length = from.ReadUInt32();
+            uint type = from.ReadUInt32();
             if (flags > HasHardState || type > (uint)EntryType.ConfChangeV2 || index == 0)
             {
                 throw from.Wrong($"a batch contains an invalid entry: index {index}, type {type}");
             }
 
-            ArraySegment<byte> data = from.Bytes(length);
+            ArraySegment<byte> data = from.ReadBytes(length);
             entries.Add(new LogEntry(term, index, data, (EntryType)type));
         }
 

@@ -13,11 +13,11 @@ internal struct BodyReader(ArraySegment<byte> body, string file, long offset)
 
     internal readonly int Left => _rest.Count;
 
-    internal uint UInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Bytes(4));
+    internal uint ReadUInt32() => BinaryPrimitives.ReadUInt32LittleEndian(ReadBytes(4));
 
-    internal ulong UInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Bytes(8));
+    internal ulong ReadUInt64() => BinaryPrimitives.ReadUInt64LittleEndian(ReadBytes(8));
 
-    internal ArraySegment<byte> Bytes(long count)
+    internal ArraySegment<byte> ReadBytes(long count)
     {
         if (count < 0 || count > _rest.Count)
         {

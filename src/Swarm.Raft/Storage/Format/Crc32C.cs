@@ -1,24 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
-namespace Swarm.Raft.Storage;
+namespace Swarm.Raft.Internal;
 
 /// <summary>
 /// Calculates CRC-32C (Castagnoli) with the instruction of the processor, if there is one. The result is not inverted, so that it can be
 /// continued. The instruction takes three cycles, but the processor can start one in each cycle. So three blocks are processed in parallel.
 /// A table then combines the three results (Gopal and others, "Fast CRC computation for iSCSI polynomial using CRC32 instruction", 2011).
 /// </summary>
-internal static class Crc32C
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class Crc32C
 {
-    internal const uint Start = uint.MaxValue;
+    /// <summary>The state before the first byte.</summary>
+    public const uint Start = uint.MaxValue;
 
     private const int Block = 128;
 
     // Contains the effect of a block of zeros on each byte of a CRC.
     private static readonly uint[] Skip = MakeSkip();
 
-    internal static uint Append(uint crc, ReadOnlySpan<byte> data)
+    /// <summary>Adds bytes to a state, and returns the new state.</summary>
+    public static uint Append(uint crc, ReadOnlySpan<byte> data)
     {
         if (BitConverter.IsLittleEndian)
         {

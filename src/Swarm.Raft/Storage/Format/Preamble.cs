@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
@@ -17,35 +18,35 @@ internal readonly record struct Preamble(LogIdentity Identity, HardState HardSta
     internal void Write(Span<byte> body)
     {
         var to = new SpanWriter(body);
-        to.UInt64(Identity.Member);
+        to.WriteUInt64(Identity.Member);
         Write(ref to, HardState);
         Mark.Write(ref to);
-        to.UInt64(LastIndex);
-        to.UInt64(LastTerm);
+        to.WriteUInt64(LastIndex);
+        to.WriteUInt64(LastTerm);
         byte[] cluster = Encoding.UTF8.GetBytes(Identity.Cluster);
-        to.UInt32((uint)cluster.Length);
-        to.Bytes(cluster);
+        to.WriteUInt32((uint)cluster.Length);
+        to.WriteBytes(cluster);
     }
 
     internal static Preamble Read(ArraySegment<byte> body, string file, long offset)
     {
         var from = new BodyReader(body, file, offset);
-        ulong member = from.UInt64();
+        ulong member = from.ReadUInt64();
         HardState hard = ReadHardState(ref from);
         SnapshotMark mark = SnapshotMark.Read(ref from);
-        ulong index = from.UInt64();
-        ulong term = from.UInt64();
-        string cluster = Encoding.UTF8.GetString(from.Bytes(from.UInt32()));
+        ulong index = from.ReadUInt64();
+        ulong term = from.ReadUInt64();
+        string cluster = Encoding.UTF8.GetString(from.ReadBytes(from.ReadUInt32()));
         from.End();
         return new Preamble(new LogIdentity(cluster, member), hard, mark, index, term);
     }
 
     internal static void Write(ref SpanWriter to, HardState state)
     {
-        to.UInt64(state.Term);
-        to.UInt64(state.Vote);
-        to.UInt64(state.Commit);
+        to.WriteUInt64(state.Term);
+        to.WriteUInt64(state.Vote);
+        to.WriteUInt64(state.Commit);
     }
 
-    internal static HardState ReadHardState(ref BodyReader from) => new(from.UInt64(), from.UInt64(), from.UInt64());
+    internal static HardState ReadHardState(ref BodyReader from) => new(from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt64());
 }

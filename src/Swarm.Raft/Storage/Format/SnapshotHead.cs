@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Internal;
+
 namespace Swarm.Raft.Storage;
 
 /// <summary>
@@ -16,28 +18,28 @@ internal static class SnapshotHead
     internal static void Write(Span<byte> body, SnapshotMetadata metadata)
     {
         var to = new SpanWriter(body);
-        to.UInt64(metadata.Index);
-        to.UInt64(metadata.Term);
-        to.UInt32(metadata.Configuration.AutoLeave ? 1u : 0u);
+        to.WriteUInt64(metadata.Index);
+        to.WriteUInt64(metadata.Term);
+        to.WriteUInt32(metadata.Configuration.AutoLeave ? 1u : 0u);
         IReadOnlyList<ulong>[] lists = Lists(metadata.Configuration);
         foreach (IReadOnlyList<ulong> list in lists)
         {
-            to.UInt32((uint)list.Count);
+            to.WriteUInt32((uint)list.Count);
         }
 
         foreach (ulong id in lists.SelectMany(l => l))
         {
-            to.UInt64(id);
+            to.WriteUInt64(id);
         }
     }
 
     internal static SnapshotMetadata Read(ArraySegment<byte> body, string file)
     {
         var from = new BodyReader(body, file, FileHeader.Size);
-        ulong index = from.UInt64();
-        ulong term = from.UInt64();
-        bool autoLeave = from.UInt32() != 0;
-        uint[] counts = [from.UInt32(), from.UInt32(), from.UInt32(), from.UInt32()];
+        ulong index = from.ReadUInt64();
+        ulong term = from.ReadUInt64();
+        bool autoLeave = from.ReadUInt32() != 0;
+        uint[] counts = [from.ReadUInt32(), from.ReadUInt32(), from.ReadUInt32(), from.ReadUInt32()];
         var lists = new ulong[counts.Length][];
         for (int i = 0; i < lists.Length; i++)
         {
@@ -49,7 +51,7 @@ internal static class SnapshotHead
             lists[i] = new ulong[counts[i]];
             for (int j = 0; j < lists[i].Length; j++)
             {
-                lists[i][j] = from.UInt64();
+                lists[i][j] = from.ReadUInt64();
             }
         }
 

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Internal;
+
 namespace Swarm.Raft.Storage;
 
 /// <summary>A snapshot with which the log starts.</summary>
@@ -16,15 +18,15 @@ internal readonly record struct SnapshotMark(ulong Index, ulong Term, ulong Keep
 
     internal void Write(ref SpanWriter to)
     {
-        to.UInt64(Index);
-        to.UInt64(Term);
-        to.UInt64(KeepFrom);
-        to.UInt64(Replaces ? 1u : 0u);
+        to.WriteUInt64(Index);
+        to.WriteUInt64(Term);
+        to.WriteUInt64(KeepFrom);
+        to.WriteUInt64(Replaces ? 1u : 0u);
     }
 
     internal static SnapshotMark Read(ref BodyReader from)
     {
-        var mark = new SnapshotMark(from.UInt64(), from.UInt64(), from.UInt64(), from.UInt64() != 0);
+        var mark = new SnapshotMark(from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt64() != 0);
         return mark.KeepFrom >= 1 && mark.KeepFrom <= mark.Index + 1
             ? mark
             : throw from.Wrong($"a snapshot mark contradicts itself: {mark}");

@@ -1,32 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.ComponentModel;
 
-namespace Swarm.Raft.Storage;
+namespace Swarm.Raft.Internal;
 
 /// <summary>Writes consecutive little-endian numbers.</summary>
-internal ref struct SpanWriter(Span<byte> to)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public ref struct SpanWriter(Span<byte> to)
 {
     private Span<byte> _rest = to;
 
-    internal void Byte(byte value)
+    internal void WriteByte(byte value)
     {
         _rest[0] = value;
         _rest = _rest[1..];
     }
 
-    internal void UInt32(uint value)
+    /// <summary>Writes four bytes.</summary>
+    public void WriteUInt32(uint value)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(_rest, value);
         _rest = _rest[4..];
     }
 
-    internal void UInt64(ulong value)
+    internal void WriteUInt64(ulong value)
     {
         BinaryPrimitives.WriteUInt64LittleEndian(_rest, value);
         _rest = _rest[8..];
     }
 
-    internal void Bytes(ReadOnlySpan<byte> value)
+    /// <summary>Writes the bytes as they are.</summary>
+    public void WriteBytes(ReadOnlySpan<byte> value)
     {
         value.CopyTo(_rest);
         _rest = _rest[value.Length..];

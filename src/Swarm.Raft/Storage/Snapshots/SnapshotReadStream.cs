@@ -167,8 +167,8 @@ public sealed class SnapshotReadStream : Stream
         var end = new BodyReader(body, _records.Path, _records.Position);
         if (
             header.Kind != RecordKind.SnapshotEnd
-            || end.UInt64() != (ulong)_bytes
-            || end.UInt64() != (ulong)_chunks
+            || end.ReadUInt64() != (ulong)_bytes
+            || end.ReadUInt64() != (ulong)_chunks
             || _records.Position != _records.Length
         )
         {

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Internal;
+
 namespace Swarm.Raft.Storage;
 
 /// <summary>
@@ -156,8 +158,8 @@ public sealed class SnapshotWriteStream : Stream
         }
 
         var end = new SpanWriter(_record.AsSpan(RecordHeader.Size));
-        end.UInt64((ulong)_bytes);
-        end.UInt64((ulong)_chunks);
+        end.WriteUInt64((ulong)_bytes);
+        end.WriteUInt64((ulong)_chunks);
         WriteRecord(SnapshotHead.EndSize, RecordKind.SnapshotEnd);
         _file.Flush();
         _closed = true;

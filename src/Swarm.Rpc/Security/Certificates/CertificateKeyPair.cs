@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// A certificate or a certificate request, with its private key. Immutable. <see cref="object.ToString"/> never returns the key.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Validates a certificate: finds a path from it to a trusted root (RFC 5280 §6, only the parts that clusters need). Uses no network, no
@@ -186,12 +187,4 @@ internal static class CertificatePathValidator
                 : null;
         }
     }
-}
-
-/// <summary>Specifies which side of a connection uses a certificate.</summary>
-internal enum CertificatePurpose
-{
-    Server,
-
-    Client,
 }

@@ -4,7 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Verifies that a certificate was signed with the key of another certificate (RFC 5280 §4.1.1). .NET has this function only as a part of

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>The parts of a certificate subject that a cluster uses. Missing parts are empty strings.</summary>
 /// <param name="Organization">O: the id of the cluster.</param>
 /// <param name="OrganizationalUnit">OU: the role.</param>
 /// <param name="CommonName">CN: the id of the node.</param>
-internal sealed record CertificateSubject(string Organization, string OrganizationalUnit, string CommonName)
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record CertificateSubject(string Organization, string OrganizationalUnit, string CommonName)
 {
     private const string CommonNameType = "2.5.4.3";
     private const string OrganizationType = "2.5.4.10";

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Reads certificates from PEM text.</summary>
-internal static class PemCertificates
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class PemCertificates
 {
     private const int MaxCertificates = 16;
 

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The directory in which a node stores its certificate, its key and the root certificate. The file names are the same as in SwarmKit.
@@ -117,7 +119,9 @@ public sealed class CertificateDirectory
     /// unlocked, or after its unlock key changed. If a crash interrupts it, the next load completes the work.
     /// </summary>
     /// <exception cref="SwarmException">See <see cref="Load"/> and <see cref="Save"/>.</exception>
-    internal void Reprotect()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void Reprotect()
     {
         _ = Load();
         _ = LoadRoot();
@@ -154,7 +158,9 @@ public sealed class CertificateDirectory
     /// <summary>Writes the root certificate and its key. Only managers may call this method.</summary>
     /// <param name="root">The root certificate and its key.</param>
     /// <exception cref="SwarmException">The directory cannot be written.</exception>
-    internal void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
         {
             MakeDirectory();
             foreach ((string name, ByteString content) in new[] { (RootKeyFile, Protect(root.KeyPem)), (RootFile, root.CertificatePem) })
@@ -169,7 +175,9 @@ public sealed class CertificateDirectory
     /// <summary>Reads the root certificate and its key.</summary>
     /// <returns>The root certificate and its key. Null if there is no root key.</returns>
     /// <exception cref="SwarmException">The files are damaged or cannot be read.</exception>
-    internal CertificateKeyPair? LoadRoot()
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public CertificateKeyPair? LoadRoot()
     {
         ByteString? key = ReadKey(RootKeyFile, out bool isCurrent);
         if (key is null)
@@ -192,7 +200,9 @@ public sealed class CertificateDirectory
     }
 
     /// <summary>Deletes the root key. A manager that becomes a worker calls this method.</summary>
-    internal void RemoveRootKey() => Guard("write", () =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void RemoveRootKey() => Guard("write", () =>
         {
             if (Directory.Exists(Path))
             {

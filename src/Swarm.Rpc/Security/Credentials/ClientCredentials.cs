@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The identity of a client: its certificate, its key and the root certificate that it trusts. A client is a program that may call the

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The identity of a node: its certificate, its key and the root certificate that it trusts. Immutable: a renewal creates a new object.
@@ -48,7 +50,9 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <summary>
     /// Gets the information about the certificate that a node sends to managers. With it, managers can follow a root rotation.
     /// </summary>
-    internal NodeTLSInfo TlsInfo =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public NodeTLSInfo TlsInfo =>
         new()
         {
             TrustRoot = RootPem,
@@ -79,7 +83,9 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The new credentials.</returns>
-    internal NodeCredentials WithRoot(CertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public NodeCredentials WithRoot(CertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
 
     /// <inheritdoc/>
     public override string ToString() =>

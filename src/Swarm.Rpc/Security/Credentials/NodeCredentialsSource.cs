@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Contains the current credentials of a node. Servers and clients read them for each new connection, so renewed credentials are used

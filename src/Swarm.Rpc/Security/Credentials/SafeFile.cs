@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Microsoft.Win32.SafeHandles;
-using Swarm.Unix;
+using Swarm.Unix.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Replaces files atomically, so that a crash at any time leaves the old or the new content. The files have mode 0600.</summary>
-internal static class SafeFile
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class SafeFile
 {
     /// <summary>The suffix of a file with new content that has not replaced the old file yet.</summary>
     public const string NewSuffix = ".new";

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Creates and reads keys, certificate requests, certificates and token secrets. Implementations are thread-safe unless their documentation
@@ -18,18 +20,24 @@ public abstract class CertificateIssuer
     /// <summary>Creates a root certificate with its key. It is valid for 20 years.</summary>
     /// <param name="now">The current time.</param>
     /// <returns>The root certificate and its key.</returns>
-    internal abstract CertificateKeyPair CreateRoot(DateTimeOffset now);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract CertificateKeyPair CreateRoot(DateTimeOffset now);
 
     /// <summary>Creates a key for a node and a certificate request for this key.</summary>
     /// <returns>The request and the key.</returns>
-    internal abstract CertificateKeyPair CreateRequest();
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract CertificateKeyPair CreateRequest();
 
     /// <summary>Checks a certificate request. Use it to reject an invalid request before anything is stored.</summary>
     /// <param name="requestPem">The request.</param>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: this is not a certificate request, its signature is wrong, or its key is too weak.
     /// </exception>
-    internal abstract void CheckRequest(ByteString requestPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract void CheckRequest(ByteString requestPem);
 
     /// <summary>Issues the certificate of a node or a client. The certificate of a client cannot be used as a server certificate.</summary>
     /// <param name="root">The root certificate and its key.</param>
@@ -56,26 +64,34 @@ public abstract class CertificateIssuer
     /// </param>
     /// <returns>The content of the certificate.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: this is not a node certificate.</exception>
-    internal abstract NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
 
     /// <summary>Reads the subject and the validity of a certificate with any role. Does not check whether it is trusted.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
     /// <returns>The subject and the validity.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: this is not a certificate.</exception>
-    internal abstract CertificateInfo ReadSubject(ByteString certificatePem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract CertificateInfo ReadSubject(ByteString certificatePem);
 
     /// <summary>Verifies that a certificate was issued under one of the roots and is valid now.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
     /// <param name="rootPem">One or more root certificates.</param>
     /// <param name="now">The current time.</param>
     /// <exception cref="Core.SwarmException">Unauthenticated: the certificate is not trusted. The message contains the reason.</exception>
-    internal abstract void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now);
 
     /// <summary>Checks whether a private key belongs to a certificate.</summary>
     /// <param name="certificatePem">The certificate. It must be the first certificate in the text.</param>
     /// <param name="keyPem">The key.</param>
     /// <returns>True if they belong together. False if not, or if one of the texts is not valid.</returns>
-    internal abstract bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
 
     /// <summary>Reads the certificate of a certificate authority. Does not check whether it is trusted.</summary>
     /// <param name="authorityPem">The certificate.</param>
@@ -83,7 +99,9 @@ public abstract class CertificateIssuer
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: this is not exactly one certificate, or it may not sign other certificates.
     /// </exception>
-    internal abstract CertificateAuthorityInfo ReadAuthority(ByteString authorityPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract CertificateAuthorityInfo ReadAuthority(ByteString authorityPem);
 
     /// <summary>
     /// Signs the certificate of another authority. With the result, a peer that trusts only the first authority also trusts the other one.
@@ -95,63 +113,26 @@ public abstract class CertificateIssuer
     /// InvalidArgument: this is not the certificate of an authority. FailedPrecondition: the root key does not belong to the root
     /// certificate.
     /// </exception>
-    internal abstract ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem);
 
     /// <summary>Creates a certificate request with the key and the subject of an authority. Another authority can sign it.</summary>
     /// <param name="authority">The certificate of the authority, with its key.</param>
     /// <returns>The certificate request in PEM.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the certificate or the key is not valid.</exception>
-    internal abstract ByteString CreateAuthorityRequest(CertificateKeyPair authority);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract ByteString CreateAuthorityRequest(CertificateKeyPair authority);
 
     /// <summary>Creates the secret of a join token.</summary>
     /// <returns><see cref="JoinToken.SecretBytes"/> random bytes.</returns>
-    internal abstract byte[] CreateTokenSecret();
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract byte[] CreateTokenSecret();
 
     /// <summary>Derives a key of 32 bytes from a secret that a person has chosen. Each guess of the secret is expensive.</summary>
-    internal abstract byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose);
-}
-
-/// <summary>The subject and the validity of a certificate, for any role.</summary>
-/// <param name="Subject">The subject.</param>
-/// <param name="NotBefore">The start of the validity.</param>
-/// <param name="NotAfter">The end of the validity.</param>
-internal sealed record CertificateInfo(CertificateSubject Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter);
-
-/// <summary>The content of a node certificate. It contains no secrets.</summary>
-/// <param name="NodeId">The id of the node, from the common name.</param>
-/// <param name="Role">The role of the node, from the organizational unit.</param>
-/// <param name="Organization">The id of the cluster.</param>
-/// <param name="NotBefore">The start of the validity.</param>
-/// <param name="NotAfter">The end of the validity.</param>
-/// <param name="IssuerSubject">The subject of the issuer, in DER.</param>
-/// <param name="IssuerPublicKey">
-/// The public key of the issuer, as SubjectPublicKeyInfo in DER. Empty if the issuer is neither one of the given roots nor one of the
-/// certificates that follow the node certificate.
-/// </param>
-internal sealed record NodeCertificateInfo(
-    string NodeId,
-    NodeRole Role,
-    string Organization,
-    DateTimeOffset NotBefore,
-    DateTimeOffset NotAfter,
-    ByteString IssuerSubject,
-    ByteString IssuerPublicKey
-);
-
-/// <summary>The content of a certificate that can sign other certificates. It contains no secrets.</summary>
-/// <param name="Subject">The subject, in DER.</param>
-/// <param name="PublicKey">The public key, as SubjectPublicKeyInfo in DER.</param>
-/// <param name="NotAfter">The end of the validity.</param>
-internal sealed record CertificateAuthorityInfo(ByteString Subject, ByteString PublicKey, DateTimeOffset NotAfter)
-{
-    /// <summary>
-    /// Checks whether a node reported that this authority issued its certificate. Nodes report this each time they open a session.
-    /// </summary>
-    /// <param name="node">The node, from the cluster state.</param>
-    /// <returns>True if the node uses a certificate of this authority. False if not, or if the node has reported nothing.</returns>
-    public bool IsIssuerOf(Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return node.Description?.TlsInfo is { } tls && tls.CertIssuerSubject.Equals(Subject) && tls.CertIssuerPublicKey.Equals(PublicKey);
-    }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public abstract byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose);
 }

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The certificate authority of a cluster. It creates join tokens and issues certificates. Immutable and thread-safe.
@@ -12,7 +14,9 @@ namespace Swarm.Security;
 public sealed class ClusterCa
 {
     /// <summary>The time by which the validity of a certificate starts in the past: 1 h. It allows clocks to differ.</summary>
-    internal static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
 
     private readonly CertificateIssuer _issuer;
     private readonly CertificateKeyPair _root;
@@ -60,7 +64,9 @@ public sealed class ClusterCa
     public ByteString KeyPem => _root.KeyPem;
 
     /// <summary>Gets the SHA-256 hash of the root certificate's PEM bytes, as <c>sha256:HEX</c>.</summary>
-    internal string Digest { get; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string Digest { get; }
 
     /// <summary>Creates a certificate authority with a new root.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
@@ -71,7 +77,9 @@ public sealed class ClusterCa
     /// <summary>Computes the digest of a root certificate in the form that cluster objects contain.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
     /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
-    internal static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
 
     /// <summary>Creates a join token with a new secret. To rotate a token, create a new one.</summary>
     /// <returns>The token.</returns>
@@ -117,7 +125,9 @@ public sealed class ClusterCa
     /// <param name="now">The current time. The validity starts <see cref="Backdate"/> earlier.</param>
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
-    internal ByteString IssueClientCertificate(
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ByteString IssueClientCertificate(
         ByteString requestPem,
         string clientId,
         bool isReadOnly,

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Requests certificates from a certificate authority outside of the cluster. The managers then do not need the key of the root
 /// certificate. Implementations are thread-safe.
 /// </summary>
-internal interface IExternalAuthority
+[EditorBrowsable(EditorBrowsableState.Never)]
+public interface IExternalAuthority
 {
     /// <summary>Checks whether the server of an authority is reachable and trusted.</summary>
     /// <param name="address">The address from the settings of the cluster.</param>
@@ -29,23 +31,4 @@ internal interface IExternalAuthority
     /// later.
     /// </exception>
     Task<ByteString> SignAsync(Uri address, ByteString rootPem, ExternalCertificateRequest request, CancellationToken cancellationToken);
-}
-
-/// <summary>A request to an <see cref="IExternalAuthority"/>.</summary>
-/// <param name="RequestPem">The certificate request. Its public key is used.</param>
-/// <param name="Subject">The subject of the new certificate. Null: the subject of the certificate request.</param>
-/// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
-/// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
-internal sealed record ExternalCertificateRequest(
-    ByteString RequestPem,
-    CertificateSubject? Subject,
-    IReadOnlyList<string> ServerNames,
-    bool IsAuthority = false
-)
-{
-    public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
-    {
-        var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId);
-        return new ExternalCertificateRequest(requestPem, subject, subject.ServerNames);
-    }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Formats.Asn1;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
@@ -7,8 +8,9 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Creates real keys and certificates: ECDSA with P-256 and SHA-256. The random numbers come from the operating system. The certificates
@@ -34,7 +36,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     // The object identifier 1.2.840.10045.3.1.7 in DER.
     private static ReadOnlySpan<byte> CurveP256 => [0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
 
-    internal override CertificateKeyPair CreateRoot(DateTimeOffset now)
+    /// <inheritdoc/>
+    public override CertificateKeyPair CreateRoot(DateTimeOffset now)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var subject = new CertificateSubject("", "", SwarmRoleNames.CertificateAuthority);
@@ -55,15 +58,16 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return new CertificateKeyPair(ToPem(root.ExportCertificatePem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    internal override CertificateKeyPair CreateRequest()
+    /// <inheritdoc/>
+    public override CertificateKeyPair CreateRequest()
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(new X500DistinguishedNameBuilder().Build(), key, HashAlgorithmName.SHA256);
         return new CertificateKeyPair(ToPem(request.CreateSigningRequestPem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    internal override void CheckRequest(ByteString requestPem) =>
-        CheckedRequests.AddOrUpdate(requestPem, OpenRequest(requestPem).PublicKey);
+    /// <inheritdoc/>
+    public override void CheckRequest(ByteString requestPem) => CheckedRequests.AddOrUpdate(requestPem, OpenRequest(requestPem).PublicKey);
 
     internal override ByteString Issue(
         CertificateKeyPair root,
@@ -89,7 +93,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    /// <inheritdoc/>
+    public override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = [];
@@ -104,7 +109,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    internal override CertificateInfo ReadSubject(ByteString certificatePem)
+    /// <inheritdoc/>
+    public override CertificateInfo ReadSubject(ByteString certificatePem)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem);
         try
@@ -121,7 +127,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    internal override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    /// <inheritdoc/>
+    public override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(rootPem, "root certificate");
@@ -134,7 +141,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    internal override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    /// <inheritdoc/>
+    public override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
     {
         try
         {
@@ -148,12 +156,17 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    internal override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
+    /// <inheritdoc/>
+    public override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
         Rfc2898DeriveBytes.Pbkdf2(secret, purpose, iterations: 100_000, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
 
-    internal override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
-    internal override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
         using X509Certificate2 authority = OpenAuthority(authorityPem);
         return new CertificateAuthorityInfo(
@@ -163,7 +176,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         );
     }
 
-    internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    /// <inheritdoc/>
+    public override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
     {
         ArgumentNullException.ThrowIfNull(root);
         using X509Certificate2 authority = OpenAuthority(authorityPem);
@@ -187,7 +201,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
     }
 
-    internal override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    /// <inheritdoc/>
+    public override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
     {
         ArgumentNullException.ThrowIfNull(authority);
         using X509Certificate2 certificate = OpenAuthority(authority.CertificatePem);

@@ -2,8 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The progress of a change of the root certificate. The change ends when all nodes that are available have a certificate of the new root.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
@@ -6,7 +7,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Creates simulated certificates without cryptography, for simulations and tests. Anyone can forge them, so never use them for anything
@@ -19,11 +20,13 @@ namespace Swarm.Security;
 /// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
 /// real certificates.
 /// </remarks>
-internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
+[EditorBrowsable(EditorBrowsableState.Never)]
+public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
 {
     private const string Prefix = "-----BEGIN SIMULATED ";
 
-    internal override CertificateKeyPair CreateRoot(DateTimeOffset now)
+    /// <inheritdoc/>
+    public override CertificateKeyPair CreateRoot(DateTimeOffset now)
     {
         string key = NewKey();
         return new CertificateKeyPair(
@@ -32,13 +35,15 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         );
     }
 
-    internal override CertificateKeyPair CreateRequest()
+    /// <inheritdoc/>
+    public override CertificateKeyPair CreateRequest()
     {
         string key = NewKey();
         return new CertificateKeyPair(Write("REQUEST", Public(key)), Write("KEY", key));
     }
 
-    internal override void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
+    /// <inheritdoc/>
+    public override void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
 
     internal override ByteString Issue(
         CertificateKeyPair root,
@@ -67,7 +72,8 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         );
     }
 
-    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    /// <inheritdoc/>
+    public override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "node certificate");
         if (!SwarmRoleNames.TryParse(fields[3], out NodeRole role))
@@ -88,13 +94,15 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         );
     }
 
-    internal override CertificateInfo ReadSubject(ByteString certificatePem)
+    /// <inheritdoc/>
+    public override CertificateInfo ReadSubject(ByteString certificatePem)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         return new CertificateInfo(new CertificateSubject(fields[2], fields[3], fields[4]), Time(fields[5]), Time(fields[6]));
     }
 
-    internal override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    /// <inheritdoc/>
+    public override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
@@ -109,14 +117,16 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         }
     }
 
-    internal override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    /// <inheritdoc/>
+    public override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
     {
         string[] certificate = Split(certificatePem);
         string[] key = Split(keyPem);
         return certificate.Length > 1 && key.Length > 1 && key[0] == "KEY" && certificate[1] == Public(key[1]);
     }
 
-    internal override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    /// <inheritdoc/>
+    public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
         string[] fields = Split(authorityPem) is ["CROSS", ..]
             ? Fields(authorityPem, "CROSS", 4, "certificate of the authority")
@@ -128,7 +138,8 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         );
     }
 
-    internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    /// <inheritdoc/>
+    public override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
     {
         ArgumentNullException.ThrowIfNull(root);
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
@@ -140,16 +151,19 @@ internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssu
         return Write("CROSS", authority[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], authority[1], authority[2]);
     }
 
-    internal override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    /// <inheritdoc/>
+    public override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
     {
         ArgumentNullException.ThrowIfNull(authority);
         return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "certificate of the authority")[0]);
     }
 
-    internal override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
+    /// <inheritdoc/>
+    public override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
         HMACSHA256.HashData(purpose, Encoding.UTF8.GetBytes(secret));
 
-    internal override byte[] CreateTokenSecret()
+    /// <inheritdoc/>
+    public override byte[] CreateTokenSecret()
     {
         byte[] secret = new byte[JoinToken.SecretBytes];
         random.NextBytes(secret);

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// A deterministic state machine that gets a certificate for a node. The caller executes the steps that <see cref="Start"/> and

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>Options for a join or a renewal. Do not change them after the operation has started.</summary>
 public sealed class JoinOptions
@@ -32,7 +33,9 @@ public sealed class JoinOptions
     public int MaxPolls { get; set; } = 60;
 
     /// <summary>Gets or sets the action that receives the error of a call before the next try.</summary>
-    internal Action<SwarmException>? CallFailed { get; set; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Action<SwarmException>? CallFailed { get; set; }
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

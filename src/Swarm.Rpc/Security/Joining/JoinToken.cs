@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>The token that a new node needs to join a cluster: <c>SWMTKN-1-DIGEST-SECRET</c>. Immutable.</summary>
 /// <remarks>
@@ -33,7 +35,9 @@ public sealed class JoinToken
     public string Text { get; }
 
     /// <summary>Gets the digest of the root certificate, 50 characters in base 36.</summary>
-    internal string RootDigest { get; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string RootDigest { get; }
 
     /// <summary>Creates a token.</summary>
     /// <param name="rootPem">The exact bytes of the root certificates that managers send to joining nodes.</param>
@@ -130,7 +134,9 @@ public sealed class JoinToken
     /// <param name="stored">The stored token. An empty token is never equal.</param>
     /// <param name="given">The token that the node sent.</param>
     /// <returns>True if they are equal.</returns>
-    internal static bool FixedTimeEquals(string stored, string given) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool FixedTimeEquals(string stored, string given) =>
         stored.Length > 0 && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(given));
 
     /// <summary>Returns the token without its secret. You can log this text.</summary>

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>Calculates when a node renews its certificate. Pure functions.</summary>
-internal static class RenewalSchedule
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class RenewalSchedule
 {
     /// <summary>The earliest time for a renewal, as a fraction of the certificate's validity.</summary>
-    public const double Earliest = 0.5;
+    internal const double Earliest = 0.5;
 
     /// <summary>The latest time for a renewal, as a fraction of the certificate's validity.</summary>
-    public const double Latest = 0.8;
+    internal const double Latest = 0.8;
 
     private static readonly TimeSpan RetryFirst = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryLast = TimeSpan.FromHours(1);

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Reads and writes encrypted private keys as PEM text with the label <c>SWARM SEALED KEY</c>. The label shows people what the file
 /// contains.
 /// </summary>
-internal static class EncryptedKeyPem
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class EncryptedKeyPem
 {
     private const string Label = "SWARM SEALED KEY";
     private static readonly byte[] Begin = Encoding.ASCII.GetBytes($"-----BEGIN {Label}-----");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// Encrypts the private keys that a locked manager stores in its <see cref="CertificateDirectory"/>. Implementations are thread-safe.

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Core;
 
-namespace Swarm.Security;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// The key that unlocks locked managers when they start. It encrypts the keys that managers store on disk. The cluster stores it, and
@@ -43,7 +44,9 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes. They are copied.</param>
     /// <returns>The key.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the number of bytes is wrong.</exception>
-    internal static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) =>
+    /// <remarks>Only for other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) =>
         bytes.Length == KeyBytes
             ? new UnlockKey(bytes.ToArray())
             : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Secrets;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Unix;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Secrets;
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>The result of a call to a controller.</summary>
 internal readonly record struct CallEnd(CallEndKind Kind, Exception? Error = null)

@@ -2,8 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>The environment of one case: an executor, its tasks, and a timeout for each call.</summary>
 internal sealed class CaseContext

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>A task under test and its current controller.</summary>
 internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDependencies dependencies)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Cancels every call before it starts, and at several times during the call. A cancelled call must end. When the call is repeated, the

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>Collects the cases that match the features of the target.</summary>
 internal sealed class CaseList(IExecutorConformanceTarget target)

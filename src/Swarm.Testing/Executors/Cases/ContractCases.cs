@@ -2,8 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>Cases for the description of an executor and for the tasks that it accepts.</summary>
 internal static class ContractCases

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>Cases in which the agent crashes at any time and starts again with the same storage location.</summary>
 internal static class CrashCases

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Cases for the output of work. All lines must be readable in order and exactly once, while the work runs and after it has ended.

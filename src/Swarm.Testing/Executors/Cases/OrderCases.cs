@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>Cases that make the eight calls in every allowed order, in every phase of a task.</summary>
 internal static class OrderCases

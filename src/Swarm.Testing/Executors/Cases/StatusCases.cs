@@ -2,8 +2,9 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>Cases for ports, container status and secrets.</summary>
 internal static class StatusCases

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Executes one sequence of actions. Compares each result with the table, and the state of the work with the expected phase.

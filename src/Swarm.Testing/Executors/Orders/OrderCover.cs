@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// Creates a small number of action sequences that test every allowed pair of consecutive actions in every phase. Uses a greedy algorithm:

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Runtime.Testing;
+namespace Swarm.Testing;
 
 /// <summary>
 /// The contract of the eight calls as a table: when each call is allowed, which phase follows, and which result is expected. The work runs

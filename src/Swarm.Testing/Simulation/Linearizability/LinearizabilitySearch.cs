@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 using System.Globalization;
 using System.Text;

@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Rpc;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>The plugin of one node. Calls reach the storage system without a network.</summary>
 /// <param name="storage">The storage system.</param>

@@ -7,7 +7,7 @@ using Mode = Swarm.Api.Csi.VolumeCapability.Types.AccessMode.Types.Mode;
 using NodeType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing;
 
 /// <summary>
 /// A simulated storage system, with a plugin (CSI) on each node. It has no files. It checks that the cluster makes the calls in a valid order:

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Agent.Assignments;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tests.Assignments;
 

@@ -7,7 +7,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.Logging;
-using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Standalone.Support;

@@ -2,10 +2,9 @@
 using System.Net.Sockets;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
 /// Callers without a certificate send large, slow and unfinished requests. They must not use up the memory or the connections of a manager.

@@ -5,9 +5,9 @@ using System.Net.Http.Headers;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
 /// An HTTP/2 client with one connection, without a certificate by default. It can send requests that never end, which a gRPC client cannot

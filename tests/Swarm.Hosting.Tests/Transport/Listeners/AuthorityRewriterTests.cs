@@ -3,9 +3,8 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using CsCheck;
-using Swarm.Rpc.Server.Http2;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 public class AuthorityRewriterTests
 {

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Tests what the server measures about calls and connections.</summary>
 public sealed class CallMetricsTests

@@ -2,9 +2,10 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Tests requests to a real server with the API of CFSSL.</summary>
 public sealed class CfsslAuthorityTests

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 public sealed class ConnectionLimiterTests
 {

@@ -2,10 +2,10 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 public sealed class ControlSocketTests : IDisposable
 {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
-using Swarm.Rpc.Server.Http2;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 public sealed class HpackFuzzTests
 {

@@ -2,9 +2,8 @@
 using System.Buffers;
 using System.Text;
 using CsCheck;
-using Swarm.Rpc.Server.Http2;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Tests HPACK, also with the examples of RFC 7541, Appendix C.</summary>
 public class HpackTests

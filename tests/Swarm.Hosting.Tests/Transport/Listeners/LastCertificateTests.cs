@@ -4,9 +4,10 @@ using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Tests nodes that were off until their certificate expired, or until the cluster changed its root.</summary>
 public sealed class LastCertificateTests

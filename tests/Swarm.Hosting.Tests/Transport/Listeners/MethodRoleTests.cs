@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Calls every method with every kind of caller on a real server.</summary>
 public sealed class MethodRoleTests : IAsyncLifetime

@@ -2,11 +2,11 @@
 using Grpc.Core;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>Tests open connections while the certificates on both sides are replaced or expire.</summary>
 public sealed class RenewalTests

@@ -5,10 +5,10 @@ using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Tests;
+namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
 /// The certificate authority of a cluster, its credentials, and servers. Each method of the servers returns the identity of its caller.

@@ -6,8 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Clients;
 
@@ -356,7 +354,7 @@ public sealed class ClientsServiceTests
         _world.Create("alice");
 
         Assert.Single(_world.Manager.State.All<Resource>());
-        Assert.DoesNotContain(Backups.BackupContent.GetObjects(_world.Manager.State), static o => o is Resource or Extension);
+        Assert.DoesNotContain(Swarm.Manager.BackupContent.GetObjects(_world.Manager.State), static o => o is Resource or Extension);
     }
 
     [Fact]

@@ -4,8 +4,8 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Clients;
 

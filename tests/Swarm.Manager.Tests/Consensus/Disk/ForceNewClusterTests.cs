@@ -3,10 +3,11 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
-using Swarm.Simulation;
 using Swarm.Store;
+using Swarm.Testing;
 using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Api;
 using Swarm.Core;
-using Swarm.Raft.Grpc;
+using Swarm.Manager.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Manager.Tests.Consensus;

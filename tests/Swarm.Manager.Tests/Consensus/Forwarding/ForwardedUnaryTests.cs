@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.Forwarding;

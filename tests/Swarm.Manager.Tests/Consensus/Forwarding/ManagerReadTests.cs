@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Consensus;
-using Swarm.Rpc;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 
 namespace Swarm.Manager.Tests.Forwarding;

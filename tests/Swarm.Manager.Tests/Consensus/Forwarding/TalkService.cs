@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Grpc.Core;
-using Swarm.Core;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Forwarding;
 

@@ -2,7 +2,8 @@
 using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Keys;
 

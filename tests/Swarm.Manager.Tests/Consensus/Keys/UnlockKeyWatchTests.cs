@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Raft.Storage;
-using Swarm.Security;
+using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.Keys;
 

@@ -3,8 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Raft;
-using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Consensus;
 

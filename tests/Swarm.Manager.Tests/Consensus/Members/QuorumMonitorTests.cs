@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Raft.Storage;
-using Swarm.Simulation;
+using Swarm.Testing;
 using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Raft;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Consensus;
 

@@ -2,8 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
-using Swarm.Store;
+using Swarm.Manager.Internal;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 

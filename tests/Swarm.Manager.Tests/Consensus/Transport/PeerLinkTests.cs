@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Manager.Internal;
+using Swarm.Raft;
 using Swarm.Rpc;
 
-namespace Swarm.Raft.Grpc.Tests;
+namespace Swarm.Manager.Tests;
 
 /// <summary>Tests the messages to one other member. A test service records them.</summary>
 public sealed class PeerLinkTests

@@ -2,12 +2,12 @@
 using System.Text;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Manager.Internal;
+using Swarm.Raft;
 using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 
-namespace Swarm.Raft.Grpc.Tests;
+namespace Swarm.Manager.Tests;
 
 public sealed class RaftTransportTests
 {

@@ -2,14 +2,15 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
+using Swarm.Raft;
 using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
-using Swarm.Security;
-using Swarm.Simulation;
+using Swarm.Rpc.Internal;
+using Swarm.Testing;
 
-namespace Swarm.Raft.Grpc.Tests;
+namespace Swarm.Manager.Tests;
 
 /// <summary>Members that use the real services of managers, on a simulated network with simulated time, in one thread.</summary>
 internal sealed class WireGroup

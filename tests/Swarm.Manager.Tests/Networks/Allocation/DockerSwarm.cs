@@ -7,7 +7,7 @@ using Swarm.Store;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>The state of a small swarm, with all fields as the managers of Docker Engines store them.</summary>
 internal static class DockerSwarm

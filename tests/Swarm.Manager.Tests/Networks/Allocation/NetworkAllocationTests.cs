@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>Tests the stored form of networks. SwarmKit and Docker Engines read the same fields.</summary>
 public sealed class NetworkAllocationTests : IAsyncDisposable

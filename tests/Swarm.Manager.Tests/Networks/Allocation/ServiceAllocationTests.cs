@@ -2,13 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager;
-using Swarm.Manager.ControlApi;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>Tests the stored form of published ports and virtual addresses.</summary>
 public sealed class ServiceAllocationTests : IAsyncDisposable

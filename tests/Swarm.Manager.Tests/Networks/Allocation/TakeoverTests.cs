@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>A leader takes over a swarm of Docker Engines.</summary>
 public sealed class TakeoverTests

@@ -2,10 +2,10 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>The networks and addresses of tasks and nodes, and what happens when the addresses run out.</summary>
 public sealed class TaskAllocationTests : IAsyncDisposable

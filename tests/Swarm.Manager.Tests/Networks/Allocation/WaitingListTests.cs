@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.Orchestration.Allocation;
 
-namespace Swarm.Orchestration.Tests.Allocation;
+namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 public sealed class WaitingListTests
 {

@@ -2,10 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Internal;
+using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Scheduler;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Tests that the work of host programs spreads without a request.</summary>
 public sealed class AutomaticMovesTests : IAsyncDisposable

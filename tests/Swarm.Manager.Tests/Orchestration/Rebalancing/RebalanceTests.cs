@@ -3,12 +3,11 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Rebalancing;
-using Swarm.Orchestration.Tests.Support;
+using Swarm.Manager.Tests.Orchestration.Support;
 using MountType = Swarm.Api.Mount.Types.Type;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
-namespace Swarm.Orchestration.Tests;
+namespace Swarm.Manager.Tests.Orchestration;
 
 /// <summary>Tests moves of running tasks to other nodes, on request.</summary>
 public sealed class RebalanceTests : IAsyncDisposable

@@ -6,7 +6,7 @@ using Swarm.Core;
 using Swarm.Store;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Checks that no address, port, range or VXLAN number has two owners. Reads only the stored objects.</summary>
 internal sealed class AllocationRules

@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>A leader with the standard controllers and 100 nodes with agents. Measures what commands and controllers cost.</summary>
 internal sealed class CostWorld : IDisposable

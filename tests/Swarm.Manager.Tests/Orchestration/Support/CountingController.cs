@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Runs a controller and counts the objects that it reads.</summary>
 internal sealed class CountingController(IController inner, ReadCounter reads) : IController

@@ -2,8 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
+using Swarm.Store.Internal;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Reads a store and counts the objects that are read.</summary>
 internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader, IHostnameIndex

@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>A transaction that counts the objects that are read.</summary>
 internal sealed class CountingTransaction(IStoreTransaction inner, ReadCounter reads) : CountingReader(inner, reads), IStoreTransaction

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Runs a controller and records the events that it counts for metrics: the name of the controller, then the event.</summary>
 internal sealed class EventRecorder(IController inner, List<string> events) : IController

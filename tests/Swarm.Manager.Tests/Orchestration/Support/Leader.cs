@@ -2,7 +2,7 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>A new leader that only has a stored state. It has the standard controllers. There are no agents.</summary>
 internal sealed class Leader : IAsyncDisposable

@@ -3,7 +3,7 @@ using Swarm.Api.Objects;
 using Swarm.Store;
 using Swarm.Testing;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>
 /// Kills the leader after each log entry that follows from one command. The next leader has only the state after this entry. It must finish

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>A mailbox that runs the posted work when the test calls <see cref="Pump"/>.</summary>
 internal sealed class ManualMailbox(TimeProvider time) : Mailbox

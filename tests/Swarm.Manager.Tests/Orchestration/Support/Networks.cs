@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Creates networks, and services that use them.</summary>
 internal static class Networks

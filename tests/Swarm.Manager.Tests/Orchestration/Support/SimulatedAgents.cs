@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>
 /// Reports what healthy agents would report: tasks get ready, run and stop on request. Finds these tasks in the change feed, so the costs

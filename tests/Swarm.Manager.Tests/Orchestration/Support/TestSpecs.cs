@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Objects;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>Specs for tests. Each call creates a new spec, so a test can modify it before it stores it.</summary>
 internal static class TestSpecs

@@ -3,12 +3,13 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Store.Testing;
+using Swarm.Store.Internal;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
-namespace Swarm.Orchestration.Tests.Support;
+namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>
 /// A cluster without processes. It has the real writer and the real controllers. The test advances the clock. Simulated agents report what

@@ -4,8 +4,9 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 /// <summary>Tests certificates of clusters that change their root, with real and with simulated cryptography.</summary>
 public sealed class CrossCertificateTests

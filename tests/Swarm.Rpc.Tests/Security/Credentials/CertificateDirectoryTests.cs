@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public sealed class CertificateDirectoryTests : IDisposable
 {

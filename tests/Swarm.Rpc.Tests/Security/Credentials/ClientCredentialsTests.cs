@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public sealed class ClientCredentialsTests
 {

@@ -6,8 +6,9 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public class ClusterCaTests
 {

@@ -3,8 +3,9 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 /// <summary>
 /// Tests nodes while their cluster changes its root. Managers then send the node certificate, followed by a certificate for the new root

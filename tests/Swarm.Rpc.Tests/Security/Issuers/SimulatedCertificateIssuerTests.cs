@@ -2,8 +2,9 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public class SimulatedCertificateIssuerTests
 {

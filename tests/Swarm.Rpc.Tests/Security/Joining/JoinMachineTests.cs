@@ -2,9 +2,10 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using State = Swarm.Api.IssuanceStatus.Types.State;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public class JoinMachineTests
 {

@@ -3,7 +3,7 @@ using CsCheck;
 using Google.Protobuf;
 using Swarm.Core;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public class JoinTokenTests
 {

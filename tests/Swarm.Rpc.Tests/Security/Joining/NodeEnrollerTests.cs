@@ -3,9 +3,8 @@
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 

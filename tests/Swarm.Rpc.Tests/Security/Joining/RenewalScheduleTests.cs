@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public class RenewalScheduleTests
 {

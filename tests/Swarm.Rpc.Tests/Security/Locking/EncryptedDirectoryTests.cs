@@ -2,8 +2,9 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 /// <summary>Tests the private keys of a locked manager.</summary>
 public sealed class EncryptedDirectoryTests : IDisposable

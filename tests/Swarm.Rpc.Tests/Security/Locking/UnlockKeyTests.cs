@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 
-namespace Swarm.Security.Tests;
+namespace Swarm.Rpc.Tests;
 
 public sealed class UnlockKeyTests
 {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>Controls one task of the model, with the executor's fault.</summary>
 internal sealed class ModelController(ModelExecutor executor, ModelItem item, ITaskDependencies dependencies)

@@ -2,8 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The executor of the model.</summary>
 internal sealed class ModelExecutor(SortedDictionary<string, ModelItem> world, Fault fault, int epoch) : IExecutor

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The state of one task in the model. It survives a crash of the executor.</summary>
 internal sealed class ModelItem(ConformanceWork work)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Api;
-using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>Reads the logs of the model, with the executor's fault.</summary>
 internal static class ModelLogs

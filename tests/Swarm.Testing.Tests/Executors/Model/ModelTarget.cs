@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Testing.Tests;
+namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>The target for a simulated executor whose tasks exist only in memory. It has at most one fault.</summary>
 internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = ConformanceFeatures.All) : IExecutorConformanceTarget

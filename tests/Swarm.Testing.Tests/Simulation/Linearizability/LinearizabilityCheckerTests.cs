@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Op = Swarm.Simulation.HistoryOperation<Swarm.Simulation.RegisterInput, long>;
+using Op = Swarm.Testing.HistoryOperation<Swarm.Testing.RegisterInput, long>;
 
-namespace Swarm.Simulation.Tests;
+namespace Swarm.Testing.Tests;
 
 public sealed class LinearizabilityCheckerTests
 {

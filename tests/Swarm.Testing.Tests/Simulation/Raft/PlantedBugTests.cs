@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 
-namespace Swarm.Simulation.Tests.Raft;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Tests that random simulations find known bugs. There is no special scenario for any of these bugs.</summary>
 [Level(TestLevel.Long)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
 
-namespace Swarm.Simulation.Tests.Raft;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Known bugs of Raft implementations. Each bug is added to members without this bug.</summary>
 internal static class PlantedBugs

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-namespace Swarm.Simulation.Tests.Raft;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Tests Raft members with faults, from seeds. <c>eng/simulate.sh raft</c> runs any number of seeds, and can repeat one.</summary>
 public sealed class RaftSimulationTests(ITestOutputHelper output)

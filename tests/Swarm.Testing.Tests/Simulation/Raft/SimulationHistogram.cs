@@ -2,7 +2,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Swarm.Simulation.Tests.Raft;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Summarizes the events of many seeds. It shows whether the runs tested enough.</summary>
 internal static class SimulationHistogram

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation.Tests.Raft;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// Tests groups with members of this software and members that behave like SwarmKit managers. Those use no pre-votes, have a tick interval

@@ -3,8 +3,9 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Server.Http2;
+namespace Swarm.Hosting;
 
 /// <summary>Runs an <see cref="AuthorityRewriter"/> between TLS and Kestrel on the connections of one listener.</summary>
 internal sealed class AuthorityMiddleware(ConnectionDelegate next, ILogger logger)

@@ -2,7 +2,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 
-namespace Swarm.Rpc.Server.Http2;
+namespace Swarm.Hosting;
 
 /// <summary>Rewrites the <c>:authority</c> header in the data that a client sends over an HTTP/2 connection (RFC 9113).</summary>
 /// <remarks>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 
-namespace Swarm.Rpc.Server.Http2;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Decodes header blocks (RFC 7541). The decoder and the client's encoder must have the same dynamic table. So the decoder must receive

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
 
-namespace Swarm.Rpc.Server.Http2;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// The Huffman code of RFC 7541, Appendix B. The code is canonical, so the code lengths define it. Codes of the same length are assigned in

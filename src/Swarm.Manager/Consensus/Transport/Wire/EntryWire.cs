@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Swarm.Raft;
 
-namespace Swarm.Raft.Grpc.Wire;
+namespace Swarm.Manager;
 
 /// <summary>Encodes an entry as <c>raftpb.Entry</c>. One object reads all entries of a message, one after the other.</summary>
 internal sealed class EntryWire : WireMessage<EntryWire>

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
 
-namespace Swarm.Raft.Grpc.Wire;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Contains Raft messages in field 1. SwarmKit's <c>ProcessRaftMessageRequest</c> and <c>StreamRaftMessageRequest</c> contain one message,

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
+using Swarm.Raft;
 
-namespace Swarm.Raft.Grpc.Wire;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Encodes a message as <c>raftpb.Message</c> (proto2, all fields are optional). Zeros are not written, because they have the same meaning

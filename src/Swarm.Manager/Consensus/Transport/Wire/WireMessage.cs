@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
-namespace Swarm.Raft.Grpc.Wire;
+namespace Swarm.Manager;
 
 /// <summary>
 /// The base class of the messages with a hand-written encoding. They use the readers and writers of the protobuf library, but need no

@@ -2,10 +2,10 @@
 using CsCheck;
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Raft.Grpc.Wire;
+using Swarm.Raft;
 using Raftpb = Swarm.Api.Raftpb;
 
-namespace Swarm.Raft.Grpc.Tests.Wire;
+namespace Swarm.Manager.Tests;
 
 /// <summary>Tests that the hand-written encoding and the generated types of <c>raftpb</c> can read each other's messages.</summary>
 public sealed class RaftMessageWireTests

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// Adds errors to the members of a <see cref="RaftSimulation"/>, to test whether the simulation detects them. By default, the methods

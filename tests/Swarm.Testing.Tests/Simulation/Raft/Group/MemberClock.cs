@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>The clock of one process. It can run faster or slower than the simulated time, and stops with the process.</summary>
 internal sealed class MemberClock(RaftEventLoop loop, double rate) : TimeProvider

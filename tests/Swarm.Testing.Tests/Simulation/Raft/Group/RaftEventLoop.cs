@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// The planned events, ordered by simulated time. Events at the same time keep their order. The time is in ticks of 100 ns.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// Checks the safety rules of Raft (paper, figure 3) after every step of a simulation, for all members and all their restarts.

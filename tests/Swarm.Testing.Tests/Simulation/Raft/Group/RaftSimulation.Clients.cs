@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>The clients, and the history of their operations.</summary>
 public sealed partial class RaftSimulation

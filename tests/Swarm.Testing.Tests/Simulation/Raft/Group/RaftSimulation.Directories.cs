@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Raft;
+using Swarm.Raft.Hosting;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <content>
 /// Members that lose their directories. All members start by the same rules as those of <c>AddRaftGroup</c> (<see cref="MemberStart"/>), and

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft;
-using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// The faults and their times. Each seed selects some kinds of faults and their frequency. So each kind also occurs without some of the

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <content>Faults of machines: crashes, disks and clocks.</content>
 public sealed partial class RaftSimulation

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <content>Changes of the members during the faults.</content>
 public sealed partial class RaftSimulation

@@ -2,7 +2,7 @@
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>The network: it delays, drops, duplicates and reorders messages, and has partitions.</summary>
 public sealed partial class RaftSimulation

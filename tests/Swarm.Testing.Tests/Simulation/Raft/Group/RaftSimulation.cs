@@ -4,7 +4,7 @@ using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// Simulates a Raft group with real members (<see cref="RaftNode"/> with <see cref="RaftDisk"/>) in one thread. Time, network, disks and

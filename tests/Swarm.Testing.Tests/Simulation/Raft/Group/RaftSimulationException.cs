@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>A rule of Raft was broken in a <see cref="RaftSimulation"/>.</summary>
 public sealed class RaftSimulationException : Exception

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>Options for a <see cref="RaftSimulation"/>. The seed decides everything that is not set here.</summary>
 public sealed class RaftSimulationOptions

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>The events of a <see cref="RaftSimulation"/> without an error.</summary>
 public sealed class RaftSimulationReport

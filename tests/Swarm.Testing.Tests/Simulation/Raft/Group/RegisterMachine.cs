@@ -2,7 +2,7 @@
 using System.Buffers.Binary;
 using Swarm.Raft;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// A state machine with a few registers. Each transaction sets a register. A compare-and-set then checks the old value, and is undone if

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
+using Swarm.Raft.Hosting;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Simulation;
+namespace Swarm.Testing.Tests;
 
 /// <summary>A member of a <see cref="RaftSimulation"/>: its disk, and its process if it is running.</summary>
 internal sealed class SimulatedMember

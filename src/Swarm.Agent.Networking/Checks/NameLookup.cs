@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using Swarm.Networking;
+using Swarm.Networking.Internal;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>Looks up names with the DNS servers of a task. Thread-safe.</summary>
+internal sealed class NameLookup
+{
+    private const int DnsPort = 53;
+    private const int ResponseBytes = 1232;
+    private const int Tries = 2;
+    private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
+    private readonly NetworkNamespace _task;
+    private readonly IPEndPoint[] _servers;
+
+    /// <summary>Reads the list of DNS servers.</summary>
+    /// <param name="task">The namespace of the task. The caller disposes it.</param>
+    /// <param name="resolvConf">The lines of the file <c>resolv.conf</c> of the task.</param>
+    public NameLookup(NetworkNamespace task, IEnumerable<string> resolvConf)
+    {
+        _task = task;
+        _servers =
+        [
+            .. resolvConf
+                .Select(static l => l.Split(' ', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+                .Where(static w => w is ["nameserver", _, ..] && IPAddress.TryParse(w[1], out _))
+                .Select(static w => new IPEndPoint(IPAddress.Parse(w[1]), DnsPort)),
+        ];
+    }
+
+    /// <summary>Looks up the addresses of a name: the IPv4 addresses, or the IPv6 addresses if there are no others.</summary>
+    /// <param name="name">The name.</param>
+    /// <param name="stop">Ends the call.</param>
+    /// <returns>The addresses. Empty if the name has none.</returns>
+    /// <exception cref="SocketException">No DNS server responded.</exception>
+    /// <exception cref="ArgumentException">The name is not valid.</exception>
+    public async Task<IReadOnlyList<IPAddress>> FindAsync(string name, CancellationToken stop)
+    {
+        IReadOnlyList<IPAddress> found = await AskAsync(name, DnsRecordType.A, stop);
+        return found.Count > 0 ? found : await AskAsync(name, DnsRecordType.Aaaa, stop);
+    }
+
+    private async Task<IReadOnlyList<IPAddress>> AskAsync(string name, DnsRecordType type, CancellationToken stop)
+    {
+        byte[] query = CreateQuery(name, type);
+        byte[] response = new byte[ResponseBytes];
+        for (int i = 0; i < Tries; i++)
+        {
+            foreach (IPEndPoint server in _servers)
+            {
+                using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                limit.CancelAfter(ResponseTime);
+                using Socket socket = _task.Run(() => new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp));
+                try
+                {
+                    await socket.ConnectAsync(server, limit.Token);
+                    await socket.SendAsync(query, limit.Token);
+                    int length = await socket.ReceiveAsync(response, limit.Token);
+                    if (TryReadAddresses(query, response.AsSpan(0, length), out List<IPAddress> addresses))
+                    {
+                        return addresses;
+                    }
+                }
+                catch (Exception e) when (e is SocketException || (e is OperationCanceledException && !stop.IsCancellationRequested))
+                {
+                    // The server does not respond. Ask the next one.
+                }
+            }
+        }
+
+        throw new SocketException((int)SocketError.TimedOut, "the DNS server of the task does not respond");
+    }
+
+    private static byte[] CreateQuery(string name, DnsRecordType type)
+    {
+        byte[] query = new byte[DnsMessage.MinUdpBytes];
+        var writer = new DnsWriter(query, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1), DnsFlags.RecursionDesired);
+        writer.TryAddQuestion(DnsName.Create(name), type);
+        writer.TryAddEdns(ResponseBytes);
+        return query[..writer.Length];
+    }
+
+    private static bool TryReadAddresses(ReadOnlySpan<byte> query, ReadOnlySpan<byte> response, out List<IPAddress> addresses)
+    {
+        addresses = [];
+        if (!DnsMessage.TryRead(response, out DnsMessage message) || message.Id != BinaryPrimitives.ReadUInt16BigEndian(query))
+        {
+            return false;
+        }
+
+        foreach (DnsRecord record in message.Answers)
+        {
+            if (record.TryGetAddress(out IPAddress? address))
+            {
+                addresses.Add(address);
+            }
+        }
+
+        return true;
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Internal;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Checks the networks of this node for <c>swarmctl network doctor</c>. Its tasks get their network in the same way as all other tasks.
+/// They look up names and connect to other tasks. They write each result to their output and then end. Thread-safe.
+/// </summary>
+internal sealed class NetworkCheckExecutor : ExecutorBase
+{
+    // Each check writes one line.
+    private const int MaxChecks = 10_000;
+    private const int MaxConcurrentChecks = 16;
+
+    // The managers send a new network shortly after the task.
+    private const int MaxNamespaceTries = 3;
+
+    private readonly Func<IReadOnlyList<string>> _getFailures;
+    private readonly InProcessExecutor _work;
+    private ITaskNetworks _networks = NoTaskNetworks.Instance;
+
+    /// <summary>Creates an executor.</summary>
+    /// <param name="mailboxes">Creates the mailboxes in which the tasks run.</param>
+    /// <param name="getFailures">Gets the current errors of the networks, for example <see cref="NodeNetworks.GetFailures"/>.</param>
+    public NetworkCheckExecutor(IMailboxFactory mailboxes, Func<IReadOnlyList<string>> getFailures)
+        : base(RuntimeNames.NetworkCheck)
+    {
+        ArgumentNullException.ThrowIfNull(getFailures);
+        _getFailures = getFailures;
+        _work = new InProcessExecutor(mailboxes, new InProcessExecutorOptions { MaxLogLines = MaxChecks });
+        _work.Register(RuntimeNames.NetworkCheck, RunAsync);
+    }
+
+    public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) =>
+        _work.ConfigureAsync(node, cancellationToken);
+
+    public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
+        _work.ReconcileAsync(knownTaskIds, cancellationToken);
+
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        ArgumentNullException.ThrowIfNull(dependencies);
+
+        // All tasks of a node have the same networks object.
+        Volatile.Write(ref _networks, dependencies.Networks);
+        ClusterTask work = task.Clone();
+        work.Spec.Generic.Kind = _work.RuntimeName;
+        return _work.CreateController(work, dependencies);
+    }
+
+    private async Task RunAsync(InProcessTaskContext context, CancellationToken stop)
+    {
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentChecks, CancellationToken = stop };
+        using var probe = new NetworkProbe(await GetNamespaceAsync(context, stop), _getFailures);
+        await Parallel.ForEachAsync(
+            context.Arguments.Take(MaxChecks).Select(NetworkCheck.TryParse).OfType<NetworkCheck>(),
+            options,
+            async (check, cancel) => context.WriteLine((await probe.RunAsync(check, cancel)).ToString())
+        );
+    }
+
+    private async Task<TaskNamespace> GetNamespaceAsync(InProcessTaskContext context, CancellationToken stop)
+    {
+        for (int tries = 1; ; tries++)
+        {
+            try
+            {
+                return await Volatile.Read(ref _networks).CreateNamespaceAsync(context.Task, stop)
+                    ?? throw new TaskExitException(1, "the task has no network, so there is nothing to check");
+            }
+            catch (TaskControllerException e) when (e.Kind != TaskControllerErrorKind.Temporary || tries == MaxNamespaceTries)
+            {
+                throw new TaskExitException(1, e.Message);
+            }
+            catch (TaskControllerException)
+            {
+                // The next call waits again until the node knows the networks.
+            }
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Swarm.Core.Internal;
+using Swarm.Networking;
+using Swarm.Networking.Netlink;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>Runs checks in the network namespace of a task. Thread-safe.</summary>
+internal sealed class NetworkProbe : IDisposable
+{
+    private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
+    private readonly Func<IReadOnlyList<string>> _getFailures;
+    private readonly NetworkNamespace _task;
+    private readonly NameLookup _names;
+
+    /// <summary>Opens the namespace.</summary>
+    /// <param name="place">The namespace of the task.</param>
+    /// <param name="getFailures">Gets the current errors of the node's networks.</param>
+    /// <exception cref="NetlinkException">The namespace does not exist.</exception>
+    public NetworkProbe(TaskNamespace place, Func<IReadOnlyList<string>> getFailures)
+    {
+        _getFailures = getFailures;
+        _task = NetworkNamespace.Open(place.Path);
+        _names = new NameLookup(_task, File.ReadLines(place.ResolvConf));
+    }
+
+    /// <summary>Runs one check. A failed check has a result with an error.</summary>
+    public async Task<NetworkCheckResult> RunAsync(NetworkCheck check, CancellationToken stop)
+    {
+        try
+        {
+            return check.Kind switch
+            {
+                NetworkCheckKind.Name => new NetworkCheckResult(check, string.Join(',', await _names.FindAsync(check.Target, stop)), ""),
+                NetworkCheckKind.Address => await MeasureAsync(check, IPAddress.Parse(check.Target), stop),
+                NetworkCheckKind.Connection => await ConnectAsync(check, _task, IPEndPoint.Parse(check.Target), stop),
+                NetworkCheckKind.Port => await ConnectAsync(
+                    check,
+                    null,
+                    new IPEndPoint(IPAddress.Loopback, int.Parse(check.Target, CultureInfo.InvariantCulture)),
+                    stop
+                ),
+                _ => new NetworkCheckResult(check, "", string.Join(' ', _getFailures())),
+            };
+        }
+        catch (Exception e) when (e is SocketException or NetlinkException or FormatException or ArgumentException)
+        {
+            return new NetworkCheckResult(check, "", e.Message);
+        }
+    }
+
+    public void Dispose() => _task.Dispose();
+
+    // Without a namespace, the connection starts in the namespace of the node.
+    private static async Task<NetworkCheckResult> ConnectAsync(
+        NetworkCheck check,
+        NetworkNamespace? place,
+        IPEndPoint to,
+        CancellationToken stop
+    )
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        limit.CancelAfter(ResponseTime);
+        using Socket socket = place is null ? Open() : place.Run(Open);
+        try
+        {
+            await socket.ConnectAsync(to, limit.Token);
+            return new NetworkCheckResult(check, "", "");
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            return new NetworkCheckResult(
+                check,
+                "",
+                string.Create(CultureInfo.InvariantCulture, $"no response within {ResponseTime.TotalSeconds:0} s")
+            );
+        }
+
+        Socket Open() => new(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+    }
+
+    // The calls block for up to 20 s, so they must not use threads of the pool.
+    private async Task<NetworkCheckResult> MeasureAsync(NetworkCheck check, IPAddress address, CancellationToken stop)
+    {
+        PacketPath path = await Task.Factory.StartNew(
+            () => _task.Run(() => PacketPath.Measure(address)),
+            stop,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+        string largest = path.LargestPacket.ToString(CultureInfo.InvariantCulture);
+        return path.LinkMtu == 0 ? new NetworkCheckResult(check, "", "the task has no route to it")
+            : path.LargestPacket == 0 ? new NetworkCheckResult(check, "", "no response")
+            : path.LargestPacket < path.LinkMtu ? new NetworkCheckResult(check, largest, $"packets of more than {largest} bytes are lost")
+            : new NetworkCheckResult(check, largest, "");
+    }
+}

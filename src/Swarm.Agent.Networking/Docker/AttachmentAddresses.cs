@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+using Swarm.Rpc;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Gets addresses for users' containers from the managers, and returns them. The managers store each as a task of this node without a
+/// service. Thread-safe.
+/// </summary>
+internal sealed class AttachmentAddresses : IAsyncDisposable
+{
+    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _stop = new();
+    private readonly UnusedAttachments _unused = new(Grace);
+    private readonly IContainerHost _host;
+    private readonly Func<IReadOnlySet<string>> _used;
+    private readonly TimeSpan _limit;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly Task _loop;
+    private TaskCompletionSource _changed = NewSignal();
+
+    /// <summary>Starts to return unused addresses.</summary>
+    /// <param name="host">The networks of the node.</param>
+    /// <param name="used">Gets the ids of the tasks whose containers are connected.</param>
+    /// <param name="limit">How long the start of a container waits for its address.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="logger">Receives errors.</param>
+    public AttachmentAddresses(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
+    {
+        (_host, _used, _limit, _time, _logger) = (host, used, limit, time, logger);
+        _loop = ReturnAsync(_stop.Token);
+    }
+
+    /// <summary>Requests an address.</summary>
+    /// <param name="networkId">The id of the network object.</param>
+    /// <param name="requested">The address that the user requested. Null for any address.</param>
+    /// <param name="cancellationToken">Cancels the request.</param>
+    /// <exception cref="TaskControllerException">There is no address. The message contains the reason.</exception>
+    public async Task<NetworkTask> AttachAsync(string networkId, IPAddress? requested, CancellationToken cancellationToken)
+    {
+        using var limit = new CancellationTokenSource(_limit, _time);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token, _stop.Token);
+        string? taskId = null;
+        try
+        {
+            // The engine does not send the id of the container here. The executor reports it later in the status of the task.
+            var request = new AttachNetworkRequest { Config = new NetworkAttachmentConfig { Target = networkId } };
+            if (requested is not null)
+            {
+                request.Config.Addresses.Add(requested.ToString());
+            }
+
+            var manager = new ResourceAllocator.ResourceAllocatorClient(await _host.GetManagerAsync(both.Token));
+            taskId = (await manager.AttachNetworkAsync(request, cancellationToken: both.Token)).AttachmentId;
+            return await WaitForAddressAsync(taskId, networkId, both.Token);
+        }
+        catch (Exception e) when (e is OperationCanceledException or RpcException)
+        {
+            if (taskId is not null)
+            {
+                Release(taskId);
+            }
+
+            throw new TaskControllerException(
+                TaskControllerErrorKind.Temporary,
+                limit.IsCancellationRequested || e is not RpcException rejection
+                    ? ReasonOfTimeout(taskId)
+                    : RpcErrors.ToSwarmException(rejection).Message,
+                e
+            );
+        }
+    }
+
+    /// <summary>Returns the addresses of a task to the managers in the background. Tries again until it succeeds.</summary>
+    public void Release(string taskId)
+    {
+        lock (_lock)
+        {
+            _unused.Release(taskId);
+        }
+
+        OnChanged();
+    }
+
+    /// <summary>Notifies this object that the tasks of the node have changed.</summary>
+    public void OnChanged()
+    {
+        lock (_lock)
+        {
+            TaskCompletionSource changed = _changed;
+            _changed = NewSignal();
+            changed.TrySetResult();
+        }
+    }
+
+    /// <summary>Cancels all requests. Later requests fail immediately.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _loop;
+    }
+
+    private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private static string ReasonOfTimeout(string? taskId) =>
+        taskId is null
+            ? "no manager of the cluster responds. Check the managers with 'swarmctl node ls', and start the container again."
+            : "the managers have not assigned an address in time. Perhaps the network has no free address, or the address of --ip is in use: "
+                + "check the network with 'swarmctl network inspect'.";
+
+    private async Task<NetworkTask> WaitForAddressAsync(string taskId, string networkId, CancellationToken stop)
+    {
+        while (true)
+        {
+            // The signal must be read first, otherwise a change in between would be lost.
+            Task changed = GetSignal();
+            if (
+                _host.Tasks.FirstOrDefault(t => t.Id == taskId) is { } task
+                && task.Networks.Any(n => n.NetworkId == networkId && n.Addresses.Count > 0)
+            )
+            {
+                return task;
+            }
+
+            await changed.WaitAsync(stop);
+        }
+    }
+
+    private Task GetSignal()
+    {
+        lock (_lock)
+        {
+            return _changed.Task;
+        }
+    }
+
+    private async Task ReturnAsync(CancellationToken stop)
+    {
+        await Task.Yield();
+        var clock = new MonotonicClock(_time);
+        while (!stop.IsCancellationRequested)
+        {
+            Task changed = GetSignal();
+            IReadOnlyList<NetworkTask> tasks = _host.Tasks;
+            IReadOnlySet<string> used = _used();
+            IReadOnlyList<string> due;
+            lock (_lock)
+            {
+                due = _unused.GetDue(tasks, used, clock.Now);
+            }
+
+            try
+            {
+                bool isDone = true;
+                foreach (string taskId in due)
+                {
+                    isDone &= await TryDetachAsync(taskId, stop);
+                }
+
+                await (isDone ? changed.WaitAsync(Grace, _time, stop) : Task.Delay(RetryDelay, _time, stop));
+            }
+            catch (TimeoutException)
+            {
+                // The next check follows.
+            }
+            catch (OperationCanceledException)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task<bool> TryDetachAsync(string taskId, CancellationToken stop)
+    {
+        var manager = new ResourceAllocator.ResourceAllocatorClient(await _host.GetManagerAsync(stop));
+        using var limit = new CancellationTokenSource(_limit, _time);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
+        try
+        {
+            await manager.DetachNetworkAsync(new DetachNetworkRequest { AttachmentId = taskId }, cancellationToken: both.Token);
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.NotFound)
+        {
+            // The task was removed before.
+        }
+        catch (RpcException e)
+        {
+            stop.ThrowIfCancellationRequested();
+            DockerPluginLog.AddressNotReturned(_logger, taskId, RpcErrors.ToSwarmException(e).Message);
+            return false;
+        }
+
+        lock (_lock)
+        {
+            _unused.Removed(taskId);
+        }
+
+        return true;
+    }
+}
+
+/// <summary>
+/// Decides which attachments must be returned to the managers. Usually the engine releases their addresses. But it does not if it was killed
+/// while it started a container, or if the node stopped at this moment. Deterministic state machine. Not thread-safe.
+/// </summary>
+/// <param name="grace">How long an attachment can exist before its container is connected.</param>
+internal sealed class UnusedAttachments(TimeSpan grace)
+{
+    private readonly SortedSet<string> _released = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, DateTimeOffset> _unusedSince = new(StringComparer.Ordinal);
+
+    /// <summary>The engine no longer needs an attachment.</summary>
+    public void Release(string taskId) => _released.Add(taskId);
+
+    /// <summary>The managers have removed an attachment.</summary>
+    public void Removed(string taskId) => _released.Remove(taskId);
+
+    /// <summary>Gets the attachments to remove now.</summary>
+    /// <param name="tasks">The tasks of this node that have addresses.</param>
+    /// <param name="used">The ids of the tasks whose containers are connected.</param>
+    /// <param name="now">The time.</param>
+    /// <returns>The ids of the attachment tasks.</returns>
+    public IReadOnlyList<string> GetDue(IReadOnlyList<NetworkTask> tasks, IReadOnlySet<string> used, DateTimeOffset now)
+    {
+        HashSet<string> unused =
+        [
+            .. tasks.Where(t => t.ServiceId.Length == 0 && !used.Contains(t.Id) && !_released.Contains(t.Id)).Select(static t => t.Id),
+        ];
+        foreach (string known in _unusedSince.Keys.Where(id => !unused.Contains(id)).ToArray())
+        {
+            _unusedSince.Remove(known);
+        }
+
+        foreach (string id in unused)
+        {
+            if (!_unusedSince.TryAdd(id, now) && now - _unusedSince[id] >= grace)
+            {
+                _released.Add(id);
+            }
+        }
+
+        return [.. _released];
+    }
+}

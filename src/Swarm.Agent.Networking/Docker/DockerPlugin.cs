@@ -1,0 +1,362 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Connects the containers of a Docker Engine. The engine finds this plugin in its folder for plugins, and calls it when containers start
+/// and end. Thread-safe.
+/// </summary>
+/// <param name="options">The options of the node.</param>
+/// <param name="logger">Receives errors.</param>
+/// <param name="time">The clock.</param>
+internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IAsyncDisposable
+{
+    private readonly Lock _lock = new();
+
+    // The engine stores this name with its networks. It stays the same if the node gets another id.
+    private readonly string _name = ContainerNetwork.DriverPrefix + options.Owner;
+    private readonly DriverStateFile _file = new(Path.Combine(options.StateDirectory, "docker-networks.json"), logger);
+    private readonly SandboxWatch _sandboxes = new(time);
+    private DockerNetworkDriver _driver = new(ContainerNetwork.DriverPrefix + options.Owner, new DriverState());
+    private volatile Phase _phase = new Phase.Starting();
+    private int _savedChanges;
+    private bool _isDescribed;
+
+    // Null before the start. The engine can call the plugin only after they are set.
+    private IContainerHost? _host;
+    private AttachmentAddresses? _attachments;
+
+    /// <summary>
+    /// Starts the plugin. Call it once, before the node changes the kernel for the first time. Until then, the links of running containers stay
+    /// as they are.
+    /// </summary>
+    /// <returns>The endpoints that existed when the program stopped. All other endpoints are removed from the kernel.</returns>
+    public async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(IContainerHost host, CancellationToken cancellationToken)
+    {
+        DriverState state = _file.Load();
+        _driver = new DockerNetworkDriver(_name, state);
+        _attachments = new AttachmentAddresses(host, GetUsedAttachments, options.MaxNetworkWait, time, logger);
+        _host = host;
+        string socket = Path.Combine(options.DockerPluginDirectory, _name + ".sock");
+        PluginFolder.RemoveUnused(options.DockerPluginDirectory, time.GetUtcNow() - TimeSpan.FromMinutes(1));
+        PluginFolder.RemoveUnusedDescriptions(options.DockerPluginSpecDirectory);
+        lock (_lock)
+        {
+            DescribeAbsence();
+        }
+
+        // Nodes in different containers can have the same path, but share one engine.
+        bool isUsed = PluginFolder.HasListener(socket);
+        try
+        {
+            _phase = isUsed
+                ? throw new IOException("another node uses it")
+                : new Phase.Listening(await PluginServer.StartAsync(socket, HandleAsync, cancellationToken));
+            DockerPluginLog.PluginStarted(logger, socket);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException)
+        {
+            string reason =
+                $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
+                + (
+                    isUsed
+                        ? "Use another path for the state directory."
+                        : "Run the node as root, and set the folder in which the Docker Engine searches for plugins."
+                );
+            _phase = new Phase.Failed(reason);
+            DockerPluginLog.PluginNotStarted(logger, reason);
+        }
+
+        if (host.Networks.Count > 0)
+        {
+            OnChanged();
+        }
+
+        return
+        [
+            .. state
+                .Endpoints.Where(static e => e.Value.Sandbox is not null)
+                .Select(e => AddNamespace(e.Value.ToContainer(e.Key), e.Value.Sandbox!)),
+        ];
+    }
+
+    /// <summary>Gets the networks that the container of a task must join.</summary>
+    public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken)
+    {
+        List<ContainerNetwork> networks = [];
+        foreach (
+            Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n =>
+                n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false
+            )
+        )
+        {
+            if (_phase is not Phase.Listening)
+            {
+                throw _phase is Phase.Failed failed
+                    ? new TaskControllerException(TaskControllerErrorKind.Fatal, failed.Reason)
+                    : new TaskControllerException(TaskControllerErrorKind.Temporary, "the networks of the node have not started yet");
+            }
+
+            // The balancer is the DNS server of the container, and the engine cannot change this address later.
+            NodeNetwork network = await _host!.GetNetworkAsync(attachment.Network.Id, task.Id, cancellationToken);
+            IPAddress[] addresses = [.. attachment.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
+            lock (_lock)
+            {
+                Array.ForEach(addresses, a => _driver.Hold(attachment.Network.Id, a, new AddressHolder(task.Id, IsAttachment: false)));
+            }
+
+            var endpoint = new SortedDictionary<string, string>(StringComparer.Ordinal) { [DockerNetworkDriver.TaskOption] = task.Id };
+            networks.Add(EngineNetworkMapping.Create(_name, network, addresses) with { EndpointOptions = endpoint });
+        }
+
+        return networks;
+    }
+
+    /// <summary>Removes the endpoints of a task after its container has ended.</summary>
+    public async Task ReleaseAsync(string taskId, CancellationToken cancellationToken)
+    {
+        if (_host is not { } host)
+        {
+            return;
+        }
+
+        IReadOnlyList<string> endpoints;
+        lock (_lock)
+        {
+            endpoints = _driver.Release(taskId);
+            Save();
+        }
+
+        foreach (string id in endpoints)
+        {
+            await host.DisconnectAsync(id, cancellationToken);
+        }
+    }
+
+    /// <summary>Notifies the plugin that networks or tasks of the node changed. Returns immediately. Calls must not overlap.</summary>
+    public void OnChanged()
+    {
+        _attachments?.OnChanged();
+        UpdateAttachable();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // The server waits for requests in progress, and some of them wait for an address.
+        if (_attachments is not null)
+        {
+            await _attachments.DisposeAsync();
+        }
+
+        if (_phase is Phase.Listening listening)
+        {
+            await listening.Server.DisposeAsync();
+        }
+
+        await _sandboxes.DisposeAsync();
+    }
+
+    /// <summary>Handles one request of the engine.</summary>
+    internal async Task<PluginResponse?> HandleAsync(string method, PluginRequest request, CancellationToken aborted)
+    {
+        IContainerHost host = _host!;
+        IReadOnlyList<NetworkTask> tasks = host.Tasks;
+        DriverStep? step;
+        IReadOnlyList<IPAddress> dns = request.SandboxKey is not { } sandbox || SandboxWatch.IsNamespace(sandbox) ? [] : EngineDns.Read();
+        lock (_lock)
+        {
+            _driver.EngineDnsServers = dns;
+            step = _driver.Handle(method, request, tasks);
+            Save();
+        }
+
+        try
+        {
+            PluginResponse? response = step is null ? null : await ExecuteAsync(step, host, request, aborted);
+            if (response?.Err is { } reason)
+            {
+                DockerPluginLog.RequestFailed(logger, method, reason);
+            }
+
+            return response;
+        }
+        catch (Exception e) when (e is TaskControllerException or OperationCanceledException)
+        {
+            string reason = e is OperationCanceledException ? "the Docker Engine or this node has ended the request" : e.Message;
+            DockerPluginLog.RequestFailed(logger, method, reason);
+            return PluginResponse.Fail(reason);
+        }
+    }
+
+    private async Task<PluginResponse> ExecuteAsync(DriverStep step, IContainerHost host, PluginRequest request, CancellationToken aborted)
+    {
+        switch (step)
+        {
+            case DriverStep.Connect connect:
+                NodeNetwork network = await host.GetNetworkAsync(connect.Endpoint.NetworkId, taskId: null, aborted);
+                string sandbox = request.SandboxKey ?? "";
+                ContainerEndpoint endpoint = AddNamespace(connect.Endpoint, sandbox);
+                await host.ConnectAsync(endpoint, aborted);
+                OnJoined(endpoint.Id);
+                if (IsDirect(network) && sandbox.Length > 0 && endpoint.Namespace.Length == 0)
+                {
+                    _sandboxes.Wait(
+                        sandbox,
+                        () => IsConnected(endpoint.Id),
+                        stop => host.ConnectAsync(endpoint with { Namespace = sandbox }, stop)
+                    );
+                }
+
+                IReadOnlyList<IPAddress> gateways = EngineNetworkMapping.GetGateways(network, request.HasEnginePorts());
+                return connect.Response with
+                {
+                    Gateway = gateways.FirstOrDefault(static g => g.AddressFamily == AddressFamily.InterNetwork)?.ToString(),
+                    GatewayIPv6 = gateways.FirstOrDefault(static g => g.AddressFamily == AddressFamily.InterNetworkV6)?.ToString(),
+                    StaticRoutes = EngineDns.CreateRoutes(endpoint.DnsServers, network),
+                };
+            case DriverStep.Replace replace:
+                foreach (string id in replace.EndpointIds)
+                {
+                    await host.DisconnectAsync(id, aborted);
+                }
+
+                return replace.Response;
+            case DriverStep.Disconnect disconnect:
+                await host.DisconnectAsync(disconnect.EndpointId, aborted);
+                return PluginResponse.Empty;
+            case DriverStep.Attach attach:
+                return await AttachAsync(attach, aborted);
+            case DriverStep.Detach detach:
+                await RemoveAttachmentAsync(detach.TaskId, aborted);
+                return PluginResponse.Empty;
+            default:
+                return ((DriverStep.Respond)step).Response;
+        }
+    }
+
+    private async Task<PluginResponse> AttachAsync(DriverStep.Attach attach, CancellationToken aborted)
+    {
+        NetworkTask task = await _attachments!.AttachAsync(attach.NetworkId, attach.Requested, aborted);
+        IPAddress[] addresses =
+        [
+            .. task
+                .Networks.Where(n => n.NetworkId == attach.NetworkId)
+                .SelectMany(static n => n.Addresses)
+                .Select(NetworkObjects.ParseAddress)
+                .OfType<IPAddress>(),
+        ];
+        IPAddress? first = Array.Find(addresses, attach.Pool.Contains);
+        if (first is null)
+        {
+            _attachments.Release(task.Id);
+            throw new TaskControllerException($"the managers assigned no address in {attach.Pool}");
+        }
+
+        lock (_lock)
+        {
+            Array.ForEach(addresses, a =>
+                _driver.Hold(attach.NetworkId, a, new AddressHolder(task.Id, IsAttachment: true, IsFree: !a.Equals(first)))
+            );
+        }
+
+        return DockerNetworkDriver.Format(first, attach.Pool);
+    }
+
+    // If the engine was killed, it releases the address, but does not delete the endpoint.
+    private async Task RemoveAttachmentAsync(string taskId, CancellationToken cancellationToken)
+    {
+        await ReleaseAsync(taskId, cancellationToken);
+        _attachments!.Release(taskId);
+    }
+
+    private HashSet<string> GetUsedAttachments()
+    {
+        lock (_lock)
+        {
+            return new HashSet<string>(
+                _driver.State.Endpoints.Values.Where(static e => e.IsAttachment).Select(static e => e.TaskId),
+                StringComparer.Ordinal
+            );
+        }
+    }
+
+    private bool IsConnected(string endpointId)
+    {
+        lock (_lock)
+        {
+            return _driver.State.Endpoints.ContainsKey(endpointId);
+        }
+    }
+
+    private static bool IsDirect(NodeNetwork network) => network.Network.GetOption(NetworkObjects.DirectReturnOption) is not null;
+
+    private ContainerEndpoint AddNamespace(ContainerEndpoint endpoint, string sandbox)
+    {
+        bool isAttachment = Attachments.ContainsKey(endpoint.Id);
+        return
+            (isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n)))
+            && SandboxWatch.IsNamespace(sandbox)
+            ? endpoint with
+            {
+                Namespace = sandbox,
+                HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0,
+            }
+            : endpoint;
+    }
+
+    // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.
+    private void DescribeAbsence()
+    {
+        bool isNeeded = _driver.State.Networks.Count > 0;
+        if (isNeeded == _isDescribed)
+        {
+            return;
+        }
+
+        try
+        {
+            if (isNeeded)
+            {
+                PluginFolder.DescribeAbsence(options.DockerPluginSpecDirectory, _name, options.StateDirectory);
+            }
+            else
+            {
+                PluginFolder.RemoveDescription(options.DockerPluginSpecDirectory, _name);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            DockerPluginLog.AbsenceNotDescribed(logger, options.DockerPluginSpecDirectory, e.Message.TrimEnd('.'));
+        }
+
+        _isDescribed = isNeeded;
+    }
+
+    // Call this method in the lock.
+    private void Save()
+    {
+        if (_driver.Changes != _savedChanges)
+        {
+            _file.Save(_driver.State);
+            _savedChanges = _driver.Changes;
+            DescribeAbsence();
+        }
+    }
+
+    private abstract record Phase
+    {
+        public sealed record Starting : Phase;
+
+        public sealed record Listening(PluginServer Server) : Phase;
+
+        /// <summary>The socket could not be created. The plugin still removes the endpoints of an earlier run.</summary>
+        public sealed record Failed(string Reason) : Phase;
+    }
+}

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Networking;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Connects the networks of the node with Docker Engines: the engines learn the tasks of this node, and this node learns the containers of the
+/// engines. Thread-safe.
+/// </summary>
+/// <remarks>The containers have the same form as the tasks that managers send, so the node can use them in the same way.</remarks>
+internal sealed class ForeignEndpoints : IAsyncDisposable
+{
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long it can take until all endpoints are known after a start.</summary>
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
+
+    private readonly DockerGossipOptions _options;
+    private readonly Mailbox _mailbox;
+    private readonly Action _changed;
+    private readonly ILogger _logger;
+    private readonly GossipName _name;
+    private readonly NetworkNamespace _machine = NetworkNamespace.OpenCurrent();
+    private readonly ITimer _retry;
+    private IReadOnlyList<EncryptionKey> _keys = [];
+    private IReadOnlyList<IPEndPoint> _managers = [];
+    private LocalContent? _content;
+    private GossipTransport? _transport;
+    private Task _closing = Task.CompletedTask;
+    private volatile IReadOnlyList<NetworkChange> _items = [];
+    private Phase _phase;
+    private int _isContentRequested;
+    private bool _isUpdatePending;
+    private bool _isDisposed;
+
+    private ForeignEndpoints(DockerGossipOptions options, string directory, Action changed, Mailbox mailbox, ILogger logger)
+    {
+        (_options, _changed, _mailbox, _logger) = (options, changed, mailbox, logger);
+        _name = new GossipName(directory, logger);
+        _retry = mailbox.Time.CreateTimer(
+            static state => ((ForeignEndpoints)state!).Post(static e => e.OnTimer()),
+            this,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
+    }
+
+    private enum Phase
+    {
+        Closed,
+
+        /// <summary>The port could not be opened. This was logged once.</summary>
+        Failed,
+
+        /// <summary>The port is open, but some endpoints may still be unknown.</summary>
+        Settling,
+        Settled,
+    }
+
+    /// <summary>Creates the exchange, if the options enable it. It uses the network namespace of the calling thread.</summary>
+    /// <param name="options">The options.</param>
+    /// <param name="directory">The directory for the name of the node.</param>
+    /// <param name="changed">Called after <see cref="GetItems"/> has changed, on any thread. It must return quickly.</param>
+    /// <param name="mailboxes">Creates the mailbox. Also provides the clock.</param>
+    /// <param name="loggers">Creates the logger.</param>
+    /// <returns>The exchange. Null if the node does not take part.</returns>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    public static ForeignEndpoints? Create(
+        DockerGossipOptions options,
+        string directory,
+        Action changed,
+        IMailboxFactory mailboxes,
+        ILoggerFactory loggers
+    )
+    {
+        options.Validate();
+        return options.IsEnabled
+            ? new ForeignEndpoints(options, directory, changed, mailboxes.Create("docker-gossip"), loggers.CreateLogger<ForeignEndpoints>())
+            : null;
+    }
+
+    /// <summary>Sets the network keys. The exchange starts with the first keys.</summary>
+    /// <param name="keys">All keys of the cluster, of all subsystems.</param>
+    public void SetKeys(IReadOnlyList<EncryptionKey> keys) =>
+        Post(e =>
+        {
+            // The second oldest key encrypts. So all members have a new key before the first member uses it.
+            List<EncryptionKey> sorted =
+            [
+                .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Gossip && k.Key.Length is 16 or 24 or 32)
+                    .OrderBy(static k => k.LamportTime),
+            ];
+            if (sorted.Count > 1)
+            {
+                (sorted[0], sorted[1]) = (sorted[1], sorted[0]);
+            }
+
+            e._keys = sorted;
+            if (sorted.Count > 0)
+            {
+                e._transport?.SetCipher(e.CreateCipher());
+            }
+
+            e.Update();
+        });
+
+    /// <summary>Sets the addresses of the managers. They introduce this node to Docker Engines.</summary>
+    /// <param name="addresses">The addresses, as HOST:PORT. Host names are ignored.</param>
+    public void SetManagers(IReadOnlyList<string> addresses) =>
+        Post(e =>
+        {
+            e._managers =
+            [
+                .. addresses
+                    .Select(static a => IPEndPoint.TryParse(a, out IPEndPoint? address) ? address.Address : null)
+                    .OfType<IPAddress>()
+                    .Distinct()
+                    .Select(a => new IPEndPoint(a, e._options.Port)),
+            ];
+            e._transport?.Machine.SetEntryPoints(e._managers);
+        });
+
+    /// <summary>
+    /// Reads the tasks of this node and everything that describes them. The first content must contain the complete state, because Docker
+    /// Engines keep the endpoints of a node while its program restarts. Call it after each change. Calls in quick succession share one read.
+    /// </summary>
+    /// <param name="getContent">Gets the latest content. Null while it is not known. Can be called on any thread.</param>
+    public void ReadContent(Func<LocalContent?> getContent)
+    {
+        // The content can be large. If many tasks stop at the same time, it must not be copied for each of them.
+        if (Interlocked.Exchange(ref _isContentRequested, 1) == 0)
+        {
+            Post(e =>
+            {
+                Interlocked.Exchange(ref e._isContentRequested, 0);
+                if (getContent() is { } content)
+                {
+                    e.SetContent(content);
+                }
+            });
+        }
+    }
+
+    /// <summary>Gets the hosts and containers of Docker Engines, in the networks of the last <see cref="ReadContent"/>.</summary>
+    /// <returns>Items of the kinds <see cref="NetworkHost"/> and <see cref="NetworkTask"/>, without duplicates.</returns>
+    public IReadOnlyList<NetworkChange> GetItems() => _items;
+
+    /// <summary>Leaves the group and forgets everything, because the node has left its cluster. Starts again with the next keys and content.</summary>
+    public void Clear()
+    {
+        // The next content must be read after this step.
+        Interlocked.Exchange(ref _isContentRequested, 0);
+        Post(static e =>
+        {
+            e.Close(isLeaving: true);
+            e._content = null;
+            e._keys = [];
+            e._items = [];
+        });
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _mailbox.InvokeAsync(() =>
+        {
+            _isDisposed = true;
+
+            // If tasks continue without the program, the engines must keep their endpoints.
+            Close(isLeaving: _content is { Tasks.Count: 0 });
+            return true;
+        });
+        await _closing;
+        await _retry.DisposeAsync();
+        _machine.Dispose();
+    }
+
+    private void Post(Action<ForeignEndpoints> work) =>
+        _mailbox.Post(() =>
+        {
+            if (!_isDisposed)
+            {
+                work(this);
+            }
+        });
+
+    private void SetContent(LocalContent content)
+    {
+        bool isMoved = _content is { } before && !before.Address.Equals(content.Address);
+        _items = _content is null ? content.Engines : _items;
+        _content = content.WithRemovedServices(_content);
+        if (isMoved)
+        {
+            Close();
+        }
+
+        Update();
+        UpdateItems();
+    }
+
+    private GossipCipher CreateCipher() => new([.. _keys.Select(static k => k.Key.Memory)]);
+
+    private void Update()
+    {
+        if (_content is not { } content || _keys.Count == 0)
+        {
+            return;
+        }
+
+        bool mustStart = _transport is null;
+        if (mustStart && !TryOpen(content))
+        {
+            return;
+        }
+
+        _transport!.Machine.SetContent(
+            [.. content.Networks.Select(static n => n.Network.Id)],
+            DockerTables.ToEntries(_name.Get(), content),
+            _transport.Now
+        );
+        if (mustStart)
+        {
+            _transport.Machine.Start(_transport.Now);
+        }
+
+        _transport.Execute();
+    }
+
+    private void OnTimer()
+    {
+        _phase = _phase == Phase.Settling ? Phase.Settled : _phase;
+        Update();
+        UpdateItems();
+    }
+
+    private bool TryOpen(LocalContent content)
+    {
+        if (!_closing.IsCompleted)
+        {
+            // The port is still open.
+            _retry.Change(TimeSpan.FromMilliseconds(100), Timeout.InfiniteTimeSpan);
+            return false;
+        }
+
+        var options = new GossipOptions { Name = _name.Get(), Address = new IPEndPoint(content.Address, _options.Port) };
+        ulong seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+        GossipCipher cipher = CreateCipher();
+        try
+        {
+            _transport = new GossipTransport(_options, _mailbox, new GossipMachine(options, seed), cipher, OnOutput, _machine);
+        }
+        catch (SocketException e)
+        {
+            cipher.Dispose();
+            if (_phase != Phase.Failed)
+            {
+                GossipLog.PortNotOpened(_logger, _options.Port, e.Message);
+            }
+
+            _phase = Phase.Failed;
+            _retry.Change(RetryDelay, Timeout.InfiniteTimeSpan);
+            return false;
+        }
+
+        _phase = Phase.Settling;
+        _retry.Change(SettleTime, Timeout.InfiniteTimeSpan);
+        _transport.Machine.SetEntryPoints(_managers);
+        GossipLog.Joined(_logger, options.Name, options.Address.ToString());
+        return true;
+    }
+
+    private void OnOutput(GossipOutput output)
+    {
+        if (output is GossipOutput.NetworkChanged && !_isUpdatePending)
+        {
+            // Several networks can change at the same time.
+            _isUpdatePending = true;
+            Post(static e =>
+            {
+                e._isUpdatePending = false;
+                e.UpdateItems();
+            });
+        }
+        else if (output is GossipOutput.NameInUse)
+        {
+            GossipLog.NameReplaced(_logger, _name.Get());
+            _name.Replace();
+            Close();
+            Post(static e => e.Update());
+        }
+    }
+
+    private void UpdateItems()
+    {
+        if (_transport is not { } transport || _content is not { } content)
+        {
+            return;
+        }
+
+        IReadOnlyList<NetworkChange> items = DockerTables.ToItems(
+            content.Networks.SelectMany(n => transport.Machine.GetEntries(n.Network.Id)),
+            content
+        );
+        if (_phase == Phase.Settling)
+        {
+            // Connections to containers that were known before the start continue.
+            HashSet<string> current = [.. items.Select(DockerTables.GetId)];
+            items = [.. items, .. _items.Where(i => !current.Contains(DockerTables.GetId(i)))];
+        }
+
+        if (!items.SequenceEqual(_items))
+        {
+            _items = items;
+            _changed();
+        }
+    }
+
+    private void Close(bool isLeaving = false)
+    {
+        if (_transport is not { } transport)
+        {
+            return;
+        }
+
+        (_transport, _phase) = (null, Phase.Closed);
+        if (isLeaving)
+        {
+            // The others do not accept the name again.
+            _name.Delete();
+            transport.Machine.Leave(transport.Now);
+            transport.Execute();
+        }
+
+        _closing = Task.Run(() => CloseAsync(transport, isLeaving));
+    }
+
+    private async Task CloseAsync(GossipTransport transport, bool isLeaving)
+    {
+        long start = _mailbox.Time.GetTimestamp();
+        while (isLeaving && _mailbox.Time.GetElapsedTime(start) < LeaveTime && !await _mailbox.InvokeAsync(() => transport.Machine.HasLeft))
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(50), _mailbox.Time);
+        }
+
+        await transport.DisposeAsync();
+    }
+}

@@ -1,0 +1,119 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Encrypts the messages between members with AES-GCM. All members of a cluster have the same keys. To replace a key, members accept the new
+/// key before the first member uses it. Not thread-safe.
+/// </summary>
+internal sealed class GossipCipher : IDisposable
+{
+    /// <summary>The size of a nonce in bytes. Use a new random nonce for each message.</summary>
+    public const int NonceBytes = 12;
+
+    /// <summary>The number of bytes that encryption adds to a packet.</summary>
+    public const int Overhead = 1 + NonceBytes + TagBytes;
+
+    /// <summary>The number of bytes before the encrypted content of a stream.</summary>
+    public const int HeaderBytes = 5;
+
+    private const int TagBytes = 16;
+
+    // Older versions add padding. Docker Engines never used them.
+    private const byte Version = 1;
+
+    private readonly AesGcm[] _keys;
+
+    /// <summary>Creates a cipher.</summary>
+    /// <param name="keys">The keys, with 16, 24 or 32 bytes each. The first key encrypts, all keys decrypt.</param>
+    /// <exception cref="ArgumentException">There is no key.</exception>
+    /// <exception cref="CryptographicException">A key has another size.</exception>
+    public GossipCipher(IReadOnlyCollection<ReadOnlyMemory<byte>> keys)
+    {
+        if (keys.Count == 0)
+        {
+            throw new ArgumentException("At least one key is necessary.", nameof(keys));
+        }
+
+        _keys = [.. keys.Select(static k => new AesGcm(k.Span, TagBytes))];
+    }
+
+    /// <summary>Encrypts a packet.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
+    public byte[] EncryptPacket(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
+    {
+        byte[] packet = new byte[message.Length + Overhead];
+        Encrypt(message, nonce, [], packet);
+        return packet;
+    }
+
+    /// <summary>Decrypts a packet.</summary>
+    /// <returns>The message. Null if the packet is damaged, or encrypted with another key.</returns>
+    public byte[]? DecryptPacket(ReadOnlySpan<byte> packet) => Decrypt(packet, []);
+
+    /// <summary>Encrypts the content of a stream.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
+    /// <returns>The header and the encrypted message.</returns>
+    public byte[] EncryptStream(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
+    {
+        byte[] stream = new byte[HeaderBytes + message.Length + Overhead];
+        Span<byte> header = stream.AsSpan(0, HeaderBytes);
+        header[0] = (byte)MessageKind.Encrypted;
+        BinaryPrimitives.WriteInt32BigEndian(header[1..], message.Length + Overhead);
+        Encrypt(message, nonce, header, stream.AsSpan(HeaderBytes));
+        return stream;
+    }
+
+    /// <summary>Reads the header of a stream.</summary>
+    /// <param name="header">The first <see cref="HeaderBytes"/> bytes.</param>
+    /// <param name="maxBytes">The maximum size of the content.</param>
+    /// <returns>The size of the content that follows. Null if the stream is not encrypted, or too large.</returns>
+    public static int? ReadLength(ReadOnlySpan<byte> header, int maxBytes)
+    {
+        uint length = BinaryPrimitives.ReadUInt32BigEndian(header[1..HeaderBytes]);
+        return header[0] == (byte)MessageKind.Encrypted && length <= maxBytes ? (int)length : null;
+    }
+
+    /// <summary>Decrypts the content of a stream.</summary>
+    /// <param name="header">The first <see cref="HeaderBytes"/> bytes.</param>
+    /// <param name="content">The content.</param>
+    /// <returns>The message. Null if the stream is damaged, or encrypted with another key.</returns>
+    public byte[]? DecryptStream(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content) => Decrypt(content, header);
+
+    public void Dispose() => Array.ForEach(_keys, static k => k.Dispose());
+
+    private void Encrypt(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> header, Span<byte> output)
+    {
+        output[0] = Version;
+        nonce.CopyTo(output[1..]);
+        _keys[0].Encrypt(nonce, message, output.Slice(1 + NonceBytes, message.Length), output[^TagBytes..], header);
+    }
+
+    private byte[]? Decrypt(ReadOnlySpan<byte> data, ReadOnlySpan<byte> header)
+    {
+        if (data.Length < Overhead || data[0] != Version)
+        {
+            return null;
+        }
+
+        byte[] message = new byte[data.Length - Overhead];
+        foreach (AesGcm key in _keys)
+        {
+            try
+            {
+                key.Decrypt(data.Slice(1, NonceBytes), data[(1 + NonceBytes)..^TagBytes], data[^TagBytes..], message, header);
+                return message;
+            }
+            catch (AuthenticationTagMismatchException)
+            {
+                // Another member may already use the next key, or still the previous key.
+            }
+        }
+
+        return null;
+    }
+}

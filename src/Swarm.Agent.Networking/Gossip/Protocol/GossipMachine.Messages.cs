@@ -1,0 +1,259 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf;
+using Swarm.Agent.Networking.Wire;
+
+namespace Swarm.Agent.Networking;
+
+/// <content>Processes the messages of other members.</content>
+internal sealed partial class GossipMachine
+{
+    private const int MaxExpandedPacket = 256 * 1024;
+    private const int MaxDataDepth = 4;
+
+    // Requests of members that are not known yet.
+    private readonly Dictionary<string, (IReadOnlyList<string> Networks, ulong Time)> _tableRequests = new(StringComparer.Ordinal);
+
+    /// <summary>Processes a packet.</summary>
+    /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
+    /// <param name="from">The address of the sender.</param>
+    /// <param name="now">The current time.</param>
+    public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
+    {
+        Step(now, () =>
+            Guard(() => GossipReader.Read(message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from))))
+        );
+    }
+
+    /// <summary>Processes the message of a connection that another member opened.</summary>
+    /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
+    /// <param name="now">The current time.</param>
+    /// <returns>The response to encrypt and send. Null: close the connection without a response.</returns>
+    public ReadOnlyMemory<byte>? OnStream(ReadOnlyMemory<byte> message, DateTimeOffset now)
+    {
+        ReadOnlyMemory<byte>? response = null;
+        Step(now, () => Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
+                {
+                    switch (kind)
+                    {
+                        case MessageKind.Exchange:
+                            var received = ExchangeMessage.Read(content, _context.Options.MaxMembers);
+                            response = CreateExchange(received.IsJoin);
+                            Merge(received);
+                            break;
+                        case MessageKind.Ping:
+                            if (_prober.OnPing(MessageBody.Read(content, out _)) is { } ack)
+                            {
+                                response = ack;
+                            }
+
+                            break;
+                        case MessageKind.Data:
+                            uint length = MessageBody.Read(content, out int start).GetNumber("UserMsgLen");
+                            if (length > content.Length - start)
+                            {
+                                throw new InvalidDataException("a message is not complete");
+                            }
+
+                            OnData(content.Slice(start, (int)length), isStream: true, isSync: false, depth: 0);
+                            break;
+                        default:
+                            throw new InvalidDataException($"a connection starts with a message of the kind {kind}");
+                    }
+                })));
+        return response;
+    }
+
+    /// <summary>Processes the end of a connection that <see cref="GossipOutput.Connect"/> requested.</summary>
+    /// <param name="id">The number of the connection.</param>
+    /// <param name="response">
+    /// The decrypted response. Empty if no response was expected and the message was sent. Null if the connection failed.
+    /// </param>
+    /// <param name="now">The current time.</param>
+    public void OnConnectionEnded(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
+        {
+            if (!_connections.Remove(id, out Connection? connection) || response is not { IsEmpty: false } message)
+            {
+                return;
+            }
+
+            Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
+                {
+                    if (kind == MessageKind.Ack)
+                    {
+                        _prober.OnAck(MessageBody.Read(content, out _).GetNumber("SeqNo"));
+                    }
+                    else if (kind == MessageKind.Exchange && connection.Kind != ConnectionKind.Probe)
+                    {
+                        Merge(ExchangeMessage.Read(content, _context.Options.MaxMembers));
+                        OnExchanged(connection);
+                    }
+                    else
+                    {
+                        // The other member reports an error, for example because it has other keys.
+                        _ignored++;
+                    }
+                }));
+        });
+
+    // A malformed message has no effect, and the other messages of a packet still count.
+    private void Guard(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception e) when (e is InvalidDataException or InvalidProtocolBufferException)
+        {
+            _ignored++;
+        }
+    }
+
+    private void OnPacketPart(MessageKind kind, ReadOnlyMemory<byte> content, IPEndPoint from)
+    {
+        if (kind == MessageKind.Data)
+        {
+            OnData(content, isStream: false, isSync: false, depth: 0);
+            return;
+        }
+
+        var body = MessageBody.Read(content, out _);
+        switch (kind)
+        {
+            case MessageKind.Ping:
+                if (_prober.OnPing(body) is { } ack)
+                {
+                    _context.Send(Prober.GetSource(body) ?? from, ack);
+                }
+
+                break;
+            case MessageKind.IndirectPing:
+                _prober.OnIndirectPing(body, from);
+                break;
+            case MessageKind.Ack:
+                _prober.OnAck(body.GetNumber("SeqNo"));
+                break;
+            case MessageKind.Nack:
+                break;
+            case MessageKind.Alive when MemberAnnouncement.ReadAlive(body) is { } member:
+                _members.OnAlive(member);
+                break;
+            case MessageKind.Suspect:
+                _members.OnAccused(Accusation.Read(body), MemberState.Suspect);
+                break;
+            case MessageKind.Dead:
+                var accusation = Accusation.Read(body);
+                _members.OnAccused(accusation, accusation.From == accusation.Member ? MemberState.Left : MemberState.Dead);
+                break;
+            default:
+                _ignored++;
+                break;
+        }
+    }
+
+    private void Merge(ExchangeMessage message)
+    {
+        foreach (MemberAnnouncement member in message.Members)
+        {
+            _members.OnListed(member);
+        }
+
+        if (message.Data.IsEmpty)
+        {
+            return;
+        }
+
+        Data data = Data.Parser.ParseFrom(message.Data.Span);
+        if (data.Kind == DataKind.AttachmentList)
+        {
+            AttachmentList list = AttachmentList.Parser.ParseFrom(data.Content);
+            foreach (Attachment attachment in list.Attachments)
+            {
+                _database.OnAttachment(attachment, []);
+            }
+
+            if (message.Members.FirstOrDefault(m => m.Name == list.Member) is { } sender)
+            {
+                _members.OnContact(sender);
+                _prober.OnContact(sender.Name);
+            }
+        }
+    }
+
+    private void OnData(ReadOnlyMemory<byte> message, bool isStream, bool isSync, int depth)
+    {
+        if (depth > MaxDataDepth)
+        {
+            throw new InvalidDataException("a message contains too many levels of messages");
+        }
+
+        Data data = Data.Parser.ParseFrom(message.Span);
+        switch (data.Kind)
+        {
+            case DataKind.Member:
+                _database.OnMemberEvent(MemberEvent.Parser.ParseFrom(data.Content), message.Span);
+                break;
+            case DataKind.Attachment:
+                AttachmentEvent change = AttachmentEvent.Parser.ParseFrom(data.Content);
+                _database.OnAttachment(
+                    new Attachment
+                    {
+                        Member = change.Member,
+                        Network = change.Network,
+                        Time = change.Time,
+                        HasLeft = change.Change == AttachmentEvent.Types.Change.Left,
+                    },
+                    message.Span
+                );
+                break;
+            case DataKind.Entry:
+                _database.OnEntry(EntryEvent.Parser.ParseFrom(data.Content), message.Span, isSync);
+                break;
+            case DataKind.Batch:
+                foreach (Batch.Types.Item item in Batch.Parser.ParseFrom(data.Content).Items)
+                {
+                    Guard(() => OnData(item.Data.Memory, isStream, isSync, depth + 1));
+                }
+
+                break;
+            case DataKind.TableSync when isStream:
+                OnTableSync(TableSync.Parser.ParseFrom(data.Content), depth);
+                break;
+            default:
+                _ignored++;
+                break;
+        }
+    }
+
+    private void OnTableSync(TableSync message, int depth)
+    {
+        if (!message.Data.IsEmpty)
+        {
+            OnData(message.Data.Memory, isStream: false, isSync: true, depth + 1);
+        }
+
+        List<string> common = [.. message.Networks.Distinct(StringComparer.Ordinal).Where(_database.Networks.ContainsKey)];
+        common.ForEach(network => _database.Networks[network].IsSynchronized = true);
+
+        if (message.IsRequest && NetworkDatabase.CanRespond(message.Time))
+        {
+            if (_members.Find(message.Member) is { } sender)
+            {
+                Respond(sender, common, message.Time);
+                return;
+            }
+
+            // A new member can ask before the news about it arrives.
+            if (_tableRequests.Count == MaxConnections)
+            {
+                _tableRequests.Clear();
+            }
+
+            _tableRequests[message.Member] = (common, message.Time);
+        }
+    }
+
+    // The other member waits for the response, also if there are no entries. A Docker Engine waits up to 30 s before it uses the network.
+    private void Respond(Member sender, IReadOnlyList<string> networks, ulong time) =>
+        Connect(sender, ConnectionKind.Tables, CreateDataStream(_database.CreateTableSync(networks, time)));
+}

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>The objects that all parts of a <see cref="GossipMachine"/> share. Not thread-safe.</summary>
+internal sealed class GossipContext(GossipOptions options, ulong seed)
+{
+    private readonly HashSet<string> _changedNetworks = new(StringComparer.Ordinal);
+    private List<GossipOutput> _outputs = [];
+
+    public GossipOptions Options => options;
+
+    public GossipRandom Random { get; } = new(seed);
+
+    /// <summary>The time of the current input.</summary>
+    public DateTimeOffset Now { get; set; }
+
+    /// <summary>Whether the name of this member is in use. Then the machine has stopped.</summary>
+    public bool HasStopped { get; private set; }
+
+    public long Suspicions { get; set; }
+
+    public long Refutations { get; set; }
+
+    public void Send(IPEndPoint to, ReadOnlyMemory<byte> message) => Add(new GossipOutput.SendPacket(to, message));
+
+    public void Add(GossipOutput output)
+    {
+        // One message can change a network many times.
+        if (!HasStopped && (output is not GossipOutput.NetworkChanged changed || _changedNetworks.Add(changed.NetworkId)))
+        {
+            _outputs.Add(output);
+        }
+    }
+
+    public void StopBecauseOfName()
+    {
+        Add(new GossipOutput.NameInUse());
+        HasStopped = true;
+    }
+
+    public List<GossipOutput> TakeOutputs()
+    {
+        _changedNetworks.Clear();
+        List<GossipOutput> taken = _outputs;
+        _outputs = [];
+        return taken;
+    }
+}
+
+/// <summary>A random generator with a seed: splitmix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).</summary>
+internal sealed class GossipRandom(ulong seed)
+{
+    private ulong _state = seed;
+
+    /// <summary>Returns a number from 0 to bound − 1. The result has a small bias, which does not matter here.</summary>
+    public int Next(int bound)
+    {
+        ulong z = _state += 0x9e3779b97f4a7c15;
+        z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
+        z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
+        return (int)((z ^ (z >> 31)) % (ulong)bound);
+    }
+
+    /// <summary>Returns a duration from 75 % to 125 %, so that members do not work at the same time.</summary>
+    public TimeSpan Vary(TimeSpan duration) => duration * ((750 + Next(501)) / 1000.0);
+
+    /// <summary>Returns some items in random order.</summary>
+    public List<T> Choose<T>(IEnumerable<T> items, int max)
+    {
+        List<T> all = [.. items];
+        int count = Math.Min(max, all.Count);
+        for (int i = 0; i < count; i++)
+        {
+            int other = i + Next(all.Count - i);
+            (all[i], all[other]) = (all[other], all[i]);
+        }
+
+        all.RemoveRange(count, all.Count - count);
+        return all;
+    }
+}

@@ -1,0 +1,322 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// The members of the group. It follows the rules of SWIM with these exceptions, because a wrong statement could disconnect all members from a
+/// healthy one: this member suspects others only after several failed probes, and only if others respond in the same time and it reaches at
+/// least half of the group. It never declares another member dead to others. It does not pass on such statements, and does not believe them
+/// before its own probes fail. Not thread-safe.
+/// </summary>
+internal sealed class MemberList
+{
+    /// <summary>A statement with a much higher incarnation is wrong: a member increases it by one for each correction.</summary>
+    private const uint MaxIncarnationStep = 1_000_000;
+
+    private const int MaxNews = 10_000;
+    private const int SuspicionFactor = 6;
+
+    private readonly GossipContext _context;
+    private readonly SortedDictionary<string, Member> _members = new(StringComparer.Ordinal);
+    private DateTimeOffset? _lastResponse;
+
+    public MemberList(GossipContext context)
+    {
+        _context = context;
+        Self = new MemberAnnouncement(
+            context.Options.Name,
+            context.Options.Address,
+            1,
+            MemberState.Alive,
+            MemberAnnouncement.OwnVersions,
+            ReadOnlyMemory<byte>.Empty
+        );
+        News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
+    }
+
+    /// <summary>Called when a member becomes reachable: it is new, or it responds again.</summary>
+    public Action<Member> Joined { get; set; } = static _ => { };
+
+    /// <summary>Called when a member is no longer reachable.</summary>
+    public Action<Member> Lost { get; set; } = static _ => { };
+
+    /// <summary>Called when others declared this member dead, so that they removed its networks and entries.</summary>
+    public Action DeclaredDead { get; set; } = static () => { };
+
+    /// <summary>News about members, networks and other members' events.</summary>
+    public BroadcastQueue News { get; }
+
+    public MemberAnnouncement Self { get; private set; }
+
+    /// <summary>All other members, ordered by name, including members that left or do not respond.</summary>
+    public IReadOnlyCollection<Member> All => _members.Values;
+
+    public IEnumerable<Member> Reachable => _members.Values.Where(static m => m.IsReachable);
+
+    /// <summary>How long the group waits for a suspected member.</summary>
+    public TimeSpan SuspicionTime => SuspicionFactor * BroadcastQueue.CountDigits(_members.Count + 1) * _context.Options.ProbeInterval;
+
+    public Member? Find(string name) => _members.GetValueOrDefault(name);
+
+    /// <summary>Returns whether a name belongs to this member, or to a member that is reachable.</summary>
+    public bool IsReachable(string name) => name == Self.Name || Find(name) is { IsReachable: true };
+
+    /// <summary>Processes the statement that a member is alive.</summary>
+    public void OnAlive(MemberAnnouncement record)
+    {
+        if (record.Name == Self.Name)
+        {
+            OnAliveSelf(record);
+            return;
+        }
+
+        if (!_members.TryGetValue(record.Name, out Member? member))
+        {
+            if (_members.Count + 1 < _context.Options.MaxMembers)
+            {
+                member = new Member(record);
+                Doubt(_members.Values.Where(m => m.IsReachable && m.Record.Address.Equals(record.Address)));
+                _members.Add(record.Name, member);
+                Announce(record);
+                Joined(member);
+            }
+
+            return;
+        }
+
+        // A member has the same address as long as it lives. If it does not respond at the known address, that one may be wrong.
+        bool isMoved = !member.Record.Address.Equals(record.Address);
+        bool isNewer =
+            record.Incarnation > member.Record.Incarnation
+            || (isMoved && member.State != MemberState.Left && record.Incarnation == member.Record.Incarnation);
+        if (!isNewer || IsImpossible(record.Incarnation, member.Record) || (isMoved && member.IsReachable))
+        {
+            return;
+        }
+
+        bool wasReachable = member.IsReachable;
+        member.Record = record;
+        (member.LostAt, member.FailedProbes, member.IsDoubted) = (null, 0, !wasReachable);
+        Announce(record);
+        if (!wasReachable)
+        {
+            Joined(member);
+        }
+    }
+
+    /// <summary>Processes the statement that a member does not respond, is dead or leaves.</summary>
+    /// <param name="accusation">The statement.</param>
+    /// <param name="state">The state that the statement claims.</param>
+    public void OnAccused(Accusation accusation, MemberState state)
+    {
+        if (accusation.Member == Self.Name)
+        {
+            if (accusation.Incarnation >= Self.Incarnation && Self.State != MemberState.Left)
+            {
+                _context.Refutations++;
+                Refute(accusation.Incarnation);
+                if (state != MemberState.Suspect)
+                {
+                    DeclaredDead();
+                }
+            }
+
+            return;
+        }
+
+        if (
+            Find(accusation.Member) is not { } member
+            || accusation.Incarnation < member.Record.Incarnation
+            || IsImpossible(accusation.Incarnation, member.Record)
+            || state <= member.State
+        )
+        {
+            return;
+        }
+
+        bool wasReachable = member.IsReachable;
+        member.Record = member.Record with { State = state, Incarnation = accusation.Incarnation };
+        member.IsDoubted = true;
+        if (state == MemberState.Suspect)
+        {
+            News.Add("member " + member.Name, accusation.ToMessage(MessageKind.Suspect));
+        }
+        else if (state == MemberState.Left)
+        {
+            News.Add("member " + member.Name, accusation.ToMessage(MessageKind.Dead));
+            member.LostAt ??= _context.Now;
+            if (wasReachable)
+            {
+                Lost(member);
+            }
+        }
+    }
+
+    /// <summary>Processes the complete list of another member.</summary>
+    public void OnListed(MemberAnnouncement record)
+    {
+        switch (record.State)
+        {
+            case MemberState.Alive:
+                OnAlive(record);
+                break;
+            case MemberState.Left:
+                OnAccused(new Accusation(record.Incarnation, record.Name, record.Name), MemberState.Left);
+                break;
+            case MemberState.Suspect or MemberState.Dead when record.Name == Self.Name:
+                OnAccused(new Accusation(record.Incarnation, record.Name, ""), record.State);
+                break;
+            default:
+                // This may be old. If it is true, the own probes show it soon.
+                Doubt(_members.Values.Where(m => m.Name == record.Name && m.IsReachable));
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Processes what a member says about itself in an exchange. If the member was lost, its address may be wrong here. It is still lost until
+    /// it responds.
+    /// </summary>
+    public void OnContact(MemberAnnouncement record)
+    {
+        if (Find(record.Name) is { LostAt: not null, State: not MemberState.Left } member && record.State == MemberState.Alive)
+        {
+            member.Record = record with { Incarnation = Math.Max(record.Incarnation, member.Record.Incarnation) };
+        }
+    }
+
+    /// <summary>Processes the response of a member. Only the member with this name responds to a probe.</summary>
+    public void OnResponded(Member member)
+    {
+        _lastResponse = _context.Now;
+        (member.FailedProbes, member.IsDoubted) = (0, false);
+        if (member.LostAt is not null && member.State != MemberState.Left)
+        {
+            member.LostAt = null;
+            Joined(member);
+        }
+    }
+
+    /// <summary>Processes a failed probe.</summary>
+    public void OnProbeFailed(Member member)
+    {
+        if (!member.IsReachable)
+        {
+            return;
+        }
+
+        member.FailingSince = member.FailedProbes == 0 ? _context.Now - _context.Options.ProbeInterval : member.FailingSince;
+        member.FailedProbes++;
+        member.IsDoubted = true;
+        if (member.FailedProbes < _context.Options.MinFailedProbes)
+        {
+            return;
+        }
+
+        if (member.State == MemberState.Alive && _lastResponse > member.FailingSince && ReachesHalf())
+        {
+            _context.Suspicions++;
+            OnAccused(new Accusation(member.Record.Incarnation, member.Name, Self.Name), MemberState.Suspect);
+        }
+
+        if (member.State == MemberState.Dead || _context.Now - member.FailingSince >= SuspicionTime)
+        {
+            member.LostAt = _context.Now;
+            Lost(member);
+        }
+    }
+
+    /// <summary>Informs the others that this member is alive.</summary>
+    public void AnnounceSelf() => Announce(Self);
+
+    /// <summary>Informs the others that this member leaves.</summary>
+    public void Leave()
+    {
+        Self = Self with { State = MemberState.Left };
+        News.Add("member " + Self.Name, new Accusation(Self.Incarnation, Self.Name, Self.Name).ToMessage(MessageKind.Dead));
+    }
+
+    /// <summary>
+    /// Gets the list for an exchange with another member. It does not contain members that only this member cannot reach: the others must not
+    /// suspect them because of that.
+    /// </summary>
+    public IEnumerable<MemberAnnouncement> ToList() =>
+        _members.Values.Where(static m => m.IsReachable || m.State != MemberState.Alive).Select(static m => m.Record).Prepend(Self);
+
+    /// <summary>Removes members that left or did not respond for a long time.</summary>
+    /// <returns>The names of the removed members.</returns>
+    public IReadOnlyList<string> Forget()
+    {
+        List<string> old =
+        [
+            .. _members
+                .Values.Where(m => m.LostAt is { } lost && _context.Now - lost > _context.Options.LostMemberTime)
+                .Select(static m => m.Name),
+        ];
+        old.ForEach(name => _members.Remove(name));
+        return old;
+    }
+
+    private static bool IsImpossible(uint incarnation, MemberAnnouncement known) =>
+        incarnation > known.Incarnation && incarnation - known.Incarnation > MaxIncarnationStep;
+
+    private static void Doubt(IEnumerable<Member> members)
+    {
+        foreach (Member member in members)
+        {
+            member.IsDoubted = true;
+        }
+    }
+
+    private void OnAliveSelf(MemberAnnouncement record)
+    {
+        if (!record.Address.Equals(Self.Address))
+        {
+            _context.StopBecauseOfName();
+        }
+        else if (record.Incarnation > Self.Incarnation && Self.State != MemberState.Left)
+        {
+            // The others know this member from an earlier start of the program.
+            Refute(record.Incarnation);
+        }
+    }
+
+    private void Refute(uint incarnation)
+    {
+        if (incarnation >= uint.MaxValue - 1)
+        {
+            // No higher incarnation exists, so this name cannot be used any longer.
+            _context.StopBecauseOfName();
+            return;
+        }
+
+        Self = Self with { Incarnation = incarnation + 1 };
+        Announce(Self);
+    }
+
+    private void Announce(MemberAnnouncement record) => News.Add("member " + record.Name, record.ToAlive());
+
+    // Otherwise this member, not the others, probably has a problem.
+    private bool ReachesHalf()
+    {
+        int failing = 0;
+        int total = 0;
+        foreach (Member member in _members.Values)
+        {
+            total += member.IsReachable ? 1 : 0;
+            failing += member.IsReachable && member.FailedProbes > 0 ? 1 : 0;
+        }
+
+        return 2 * failing <= total;
+    }
+}
+
+/// <summary>The statement that a member does not respond, is dead, or leaves. Immutable.</summary>
+/// <param name="Incarnation">The incarnation that the statement is about. The member can correct it with a higher incarnation.</param>
+/// <param name="Member">The name of the member.</param>
+/// <param name="From">The name of the member that says it. The member itself if it leaves.</param>
+internal sealed record Accusation(uint Incarnation, string Member, string From)
+{
+    public static Accusation Read(MessageBody body) => new(body.GetNumber("Incarnation"), body.GetText("Node"), body.GetText("From"));
+
+    public byte[] ToMessage(MessageKind kind) => GossipWriter.Create(kind, ("Incarnation", Incarnation), ("Node", Member), ("From", From));
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Expands data that was compressed with the algorithm of Lempel, Ziv and Welch (Welch, "A technique for high-performance data compression",
+/// 1984), with codes of 9 to 12 bits, as in GIF files.
+/// </summary>
+internal static class Lzw
+{
+    private const int ClearCode = 256;
+    private const int EndCode = 257;
+    private const int FirstFreeCode = 258;
+    private const int MinWidth = 9;
+    private const int MaxWidth = 12;
+    private const int Codes = 1 << MaxWidth;
+
+    /// <summary>Expands data.</summary>
+    /// <param name="data">The compressed data.</param>
+    /// <param name="maxBytes">The maximum size of the result.</param>
+    /// <returns>The original data.</returns>
+    /// <exception cref="InvalidDataException">The data is damaged, or the result is too large.</exception>
+    public static ReadOnlyMemory<byte> Expand(ReadOnlySpan<byte> data, int maxBytes)
+    {
+        // Each code stands for a part of the output that was already written.
+        int[] starts = new int[Codes];
+        int[] lengths = new int[Codes];
+        byte[] output = new byte[Math.Min(maxBytes, Math.Max(256, 4L * data.Length))];
+        int written = 0;
+        int next = FirstFreeCode;
+        int width = MinWidth;
+        int lastLength = 0;
+        uint bits = 0;
+        int bitCount = 0;
+        int at = 0;
+        while (true)
+        {
+            for (; bitCount < width; bitCount += 8)
+            {
+                if (at == data.Length)
+                {
+                    throw new InvalidDataException("compressed data has no end");
+                }
+
+                bits |= (uint)data[at++] << bitCount;
+            }
+
+            int code = (int)(bits & ((1u << width) - 1));
+            bits >>= width;
+            bitCount -= width;
+            if (code == EndCode)
+            {
+                return output.AsMemory(0, written);
+            }
+
+            if (code == ClearCode)
+            {
+                (next, width, lastLength) = (FirstFreeCode, MinWidth, 0);
+                continue;
+            }
+
+            // The new code is the last part of the output and the next byte, which is the first byte of this part.
+            bool isNew = lastLength > 0 && next < Codes;
+            if (isNew)
+            {
+                (starts[next], lengths[next]) = (written - lastLength, lastLength + 1);
+            }
+
+            int length =
+                code < ClearCode ? 1
+                : code < next || (isNew && code == next) ? lengths[code]
+                : 0;
+            if (length == 0 || written + length > maxBytes)
+            {
+                throw new InvalidDataException(
+                    length == 0 ? "compressed data is damaged" : $"compressed data has more than {maxBytes} bytes"
+                );
+            }
+
+            if (written + length > output.Length)
+            {
+                Array.Resize(ref output, (int)Math.Min(maxBytes, Math.Max(written + length, 2L * output.Length)));
+            }
+
+            if (code < ClearCode)
+            {
+                output[written] = (byte)code;
+            }
+            else
+            {
+                // The part can overlap with the new output, so the bytes are copied one by one.
+                for (int i = 0; i < length; i++)
+                {
+                    output[written + i] = output[starts[code] + i];
+                }
+            }
+
+            written += length;
+            lastLength = length;
+            next += isNew ? 1 : 0;
+            width += next == 1 << width && width < MaxWidth ? 1 : 0;
+        }
+    }
+}

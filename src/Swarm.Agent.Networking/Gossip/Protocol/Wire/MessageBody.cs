@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using System.Net;
+using System.Text;
+using MessagePack;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// The content of a message: a MessagePack map from names to values. Names and texts use the old format without binary types, in which texts
+/// and bytes look the same. Immutable.
+/// </summary>
+internal sealed class MessageBody
+{
+    private const int MaxFields = 32;
+    private const int MaxText = 255;
+
+    private readonly Dictionary<string, (long Number, ReadOnlyMemory<byte> Bytes)> _fields;
+
+    private MessageBody(Dictionary<string, (long Number, ReadOnlyMemory<byte> Bytes)> fields) => _fields = fields;
+
+    /// <summary>Reads a map.</summary>
+    /// <param name="data">The data, which starts with the map.</param>
+    /// <param name="length">The length of the map in bytes.</param>
+    /// <returns>The fields. Their bytes are parts of <paramref name="data"/>.</returns>
+    /// <exception cref="InvalidDataException">The data does not start with such a map.</exception>
+    public static MessageBody Read(ReadOnlyMemory<byte> data, out int length)
+    {
+        try
+        {
+            var reader = new MessagePackReader(data);
+            int count = reader.ReadMapHeader();
+            if (count > MaxFields)
+            {
+                throw new InvalidDataException($"a message has {count} fields");
+            }
+
+            var fields = new Dictionary<string, (long Number, ReadOnlyMemory<byte> Bytes)>(count, StringComparer.Ordinal);
+            for (int i = 0; i < count; i++)
+            {
+                string name = reader.ReadString() ?? "";
+                fields[name] = ReadValue(ref reader);
+            }
+
+            length = (int)reader.Consumed;
+            return new MessageBody(fields);
+        }
+        catch (Exception e) when (e is MessagePackSerializationException or EndOfStreamException or OverflowException or ArgumentException)
+        {
+            throw new InvalidDataException("a message is malformed", e);
+        }
+    }
+
+    /// <summary>Gets a number. 0 if the field is missing.</summary>
+    /// <exception cref="InvalidDataException">The number is negative or too large.</exception>
+    public uint GetNumber(string name)
+    {
+        long number = _fields.GetValueOrDefault(name).Number;
+        return number is >= 0 and <= uint.MaxValue ? (uint)number : throw new InvalidDataException($"{name} is {number}");
+    }
+
+    /// <summary>Gets a flag. False if the field is missing.</summary>
+    public bool GetFlag(string name) => _fields.GetValueOrDefault(name).Number != 0;
+
+    /// <summary>Gets the name of a member. Empty if the field is missing.</summary>
+    /// <exception cref="InvalidDataException">The text is too long.</exception>
+    public string GetText(string name)
+    {
+        ReadOnlyMemory<byte> bytes = GetBytes(name);
+        return bytes.Length <= MaxText
+            ? Encoding.UTF8.GetString(bytes.Span)
+            : throw new InvalidDataException($"{name} has {bytes.Length} bytes");
+    }
+
+    /// <summary>Gets bytes. Empty if the field is missing.</summary>
+    public ReadOnlyMemory<byte> GetBytes(string name) => _fields.GetValueOrDefault(name).Bytes;
+
+    /// <summary>Gets an address from two fields. Null if they contain no address.</summary>
+    public IPEndPoint? GetAddress(string address, string port)
+    {
+        ReadOnlyMemory<byte> bytes = GetBytes(address);
+        uint number = GetNumber(port);
+        if (bytes.Length is not (4 or 16) || number > ushort.MaxValue)
+        {
+            return null;
+        }
+
+        var ip = new IPAddress(bytes.Span);
+        return new IPEndPoint(ip.IsIPv4MappedToIPv6 ? ip.MapToIPv4() : ip, number == 0 ? GossipOptions.DefaultPort : (int)number);
+    }
+
+    private static (long Number, ReadOnlyMemory<byte> Bytes) ReadValue(ref MessagePackReader reader)
+    {
+        switch (reader.NextMessagePackType)
+        {
+            case MessagePackType.Nil:
+                reader.ReadNil();
+                return default;
+            case MessagePackType.Boolean:
+                return (reader.ReadBoolean() ? 1 : 0, default);
+            case MessagePackType.Integer:
+                return (reader.ReadInt64(), default);
+            case MessagePackType.String:
+                return (0, ToMemory(reader.ReadStringSequence()));
+            case MessagePackType.Binary:
+                return (0, ToMemory(reader.ReadBytes()));
+            default:
+                throw new InvalidDataException($"a message has a field of the type {reader.NextMessagePackType}");
+        }
+    }
+
+    private static ReadOnlyMemory<byte> ToMemory(ReadOnlySequence<byte>? bytes) =>
+        bytes is not { } some ? default
+        : some.IsSingleSegment ? some.First
+        : some.ToArray();
+}

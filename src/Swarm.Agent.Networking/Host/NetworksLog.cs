@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// The log messages about the networks of the node. Event ids and names are public: add new ones, but do not change existing ones.
+/// </summary>
+internal static partial class NetworksLog
+{
+    [LoggerMessage(
+        EventId = 900,
+        EventName = "NetworksUnavailable",
+        Level = LogLevel.Information,
+        Message = "This node cannot connect tasks to networks of the cluster. All other tasks can run. Reason: {Reason}"
+    )]
+    public static partial void Unavailable(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 901,
+        EventName = "NetworksReady",
+        Level = LogLevel.Debug,
+        Message = "This node connects tasks to networks. Connections are balanced by {Balancer}."
+    )]
+    public static partial void Ready(ILogger logger, string balancer);
+
+    [LoggerMessage(
+        EventId = 902,
+        EventName = "NetworksApplied",
+        Level = LogLevel.Debug,
+        Message = "Applied {Changes} changes of the networks"
+    )]
+    public static partial void Applied(ILogger logger, int changes);
+
+    [LoggerMessage(
+        EventId = 903,
+        EventName = "NetworkChangeFailed",
+        Level = LogLevel.Warning,
+        Message = "A part of the networks of this node does not work. The node tries again. Reason: {Reason}"
+    )]
+    public static partial void Failed(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 904,
+        EventName = "NetworksRepaired",
+        Level = LogLevel.Warning,
+        Message = "Repaired {Changes} differences in the networks of this node, usually after a change by another program. First: {First}"
+    )]
+    public static partial void Repaired(ILogger logger, int changes, string first);
+
+    [LoggerMessage(
+        EventId = 905,
+        EventName = "NetworksNotApplied",
+        Level = LogLevel.Error,
+        Message = "The networks of this node could not be changed. The node tries again"
+    )]
+    public static partial void NotApplied(ILogger logger, Exception error);
+
+    [LoggerMessage(EventId = 906, EventName = "NetworkProblem", Level = LogLevel.Warning, Message = "{Problem}")]
+    public static partial void Problem(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 907,
+        EventName = "NetworkFilesNotSaved",
+        Level = LogLevel.Warning,
+        Message = "Cannot save the networks of this node. After a restart, tasks wait for a manager. Reason: {Reason}"
+    )]
+    public static partial void NotSaved(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 908,
+        EventName = "NotDrainedInTime",
+        Level = LogLevel.Information,
+        Message = "Task {TaskId} stops, although other nodes did not confirm within {Limit} that they send no new connections to it"
+    )]
+    public static partial void NotDrained(ILogger logger, string taskId, string limit);
+
+    [LoggerMessage(
+        EventId = 909,
+        EventName = "ContainersNotConnected",
+        Level = LogLevel.Warning,
+        Message = "Containers of this node cannot join networks of the cluster: {Reason}"
+    )]
+    public static partial void NoContainers(ILogger logger, string reason);
+
+    [LoggerMessage(
+        EventId = 910,
+        EventName = "FormerNetworksRemoved",
+        Level = LogLevel.Warning,
+        Message = "Removed the networks of a former node ({Owner}) from this machine, because this node uses the same addresses"
+    )]
+    public static partial void FormerRemoved(ILogger logger, string owner);
+}

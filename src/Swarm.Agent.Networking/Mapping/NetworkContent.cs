@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// The content of the node's networks, as the managers sent it. Keeps the previous content until a new stream has sent its complete state.
+/// Does no I/O. Not thread-safe.
+/// </summary>
+internal sealed class NetworkContent
+{
+    private Items _current = new();
+
+    // The items of a new stream until they are complete.
+    private Items? _incoming;
+
+    // The containers of Docker Engines. Managers do not send them.
+    private Items _engines = new();
+
+    /// <summary>Whether a stream has sent its complete state, or an earlier content was loaded.</summary>
+    public bool IsKnown { get; private set; }
+
+    /// <summary>The networks, ordered by id. Do not change them.</summary>
+    public IReadOnlyCollection<NodeNetwork> Networks => _current.Networks.Values;
+
+    /// <summary>The nodes, ordered by id. Do not change them.</summary>
+    public IReadOnlyCollection<NetworkHost> Hosts => _current.Hosts.Values;
+
+    /// <summary>The tasks, ordered by id. Do not change them.</summary>
+    public IReadOnlyCollection<NetworkTask> Tasks => _current.Tasks.Values;
+
+    /// <summary>The services, ordered by id. Do not change them.</summary>
+    public IReadOnlyCollection<NetworkService> Services => _current.Services.Values;
+
+    /// <summary>The nodes, followed by the Docker Engines.</summary>
+    public IEnumerable<NetworkHost> AllHosts => Hosts.Concat(_engines.Hosts.Values);
+
+    /// <summary>The tasks, followed by the containers of Docker Engines.</summary>
+    public IEnumerable<NetworkTask> AllTasks => Tasks.Concat(_engines.Tasks.Values);
+
+    public NodeNetwork? FindNetwork(string id) => _current.Networks.GetValueOrDefault(id);
+
+    public NetworkTask? FindTask(string id) => _current.Tasks.GetValueOrDefault(id);
+
+    /// <summary>Adds a message of the stream.</summary>
+    /// <param name="message">The message. Do not change it after the call.</param>
+    /// <returns>Whether the content has changed. False while the state of a new stream is not complete.</returns>
+    public bool Update(NetworkChanges message)
+    {
+        if (message.Number == 1)
+        {
+            _incoming = new Items();
+        }
+
+        Items items = _incoming ?? _current;
+        foreach (NetworkChange change in message.Changes)
+        {
+            items.Apply(change);
+        }
+
+        if (_incoming is null)
+        {
+            return message.Changes.Count > 0;
+        }
+
+        if (!message.IsComplete)
+        {
+            return false;
+        }
+
+        (_current, _incoming, IsKnown) = (_incoming, null, true);
+        return true;
+    }
+
+    /// <summary>Replaces the Docker Engines and their containers.</summary>
+    /// <param name="items">All items. No id can be the same as in the messages of managers.</param>
+    public void SetEngines(IEnumerable<NetworkChange> items)
+    {
+        _engines = new Items();
+        foreach (NetworkChange item in items)
+        {
+            _engines.Apply(item);
+        }
+    }
+
+    /// <summary>Gets the Docker Engines and their containers.</summary>
+    public IEnumerable<NetworkChange> GetEngines() =>
+        _engines
+            .Hosts.Values.Select(static h => new NetworkChange { Host = h })
+            .Concat(_engines.Tasks.Values.Select(static t => new NetworkChange { Task = t }));
+
+    /// <summary>Creates a message with the complete content of the managers, followed by the Docker Engines and their containers.</summary>
+    public NetworkChanges ToMessage()
+    {
+        var message = new NetworkChanges { Number = 1, IsComplete = true };
+        message.Changes.AddRange(Networks.Select(static n => new NetworkChange { Network = n }));
+        message.Changes.AddRange(Hosts.Select(static h => new NetworkChange { Host = h }));
+        message.Changes.AddRange(Tasks.Select(static t => new NetworkChange { Task = t }));
+        message.Changes.AddRange(Services.Select(static s => new NetworkChange { Service = s }));
+        message.Changes.AddRange(GetEngines());
+        return message;
+    }
+
+    /// <summary>Removes everything. The content is then known to be empty.</summary>
+    public void Clear() => (_current, _incoming, _engines, IsKnown) = (new Items(), null, new Items(), true);
+
+    private sealed class Items
+    {
+        public SortedDictionary<string, NodeNetwork> Networks { get; } = new(StringComparer.Ordinal);
+
+        public SortedDictionary<string, NetworkHost> Hosts { get; } = new(StringComparer.Ordinal);
+
+        public SortedDictionary<string, NetworkTask> Tasks { get; } = new(StringComparer.Ordinal);
+
+        public SortedDictionary<string, NetworkService> Services { get; } = new(StringComparer.Ordinal);
+
+        public void Apply(NetworkChange change)
+        {
+            switch (change.ItemCase)
+            {
+                case NetworkChange.ItemOneofCase.Network when change.Network.Network is { } network:
+                    Set(Networks, network.Id, change.Network, change.IsRemoved);
+                    break;
+                case NetworkChange.ItemOneofCase.Host:
+                    Set(Hosts, change.Host.Id, change.Host, change.IsRemoved);
+                    break;
+                case NetworkChange.ItemOneofCase.Task:
+                    Set(Tasks, change.Task.Id, change.Task, change.IsRemoved);
+                    break;
+                case NetworkChange.ItemOneofCase.Service:
+                    Set(Services, change.Service.Id, change.Service, change.IsRemoved);
+                    break;
+                default:
+                    // A newer manager can send items that this version does not know.
+                    break;
+            }
+        }
+
+        private static void Set<T>(SortedDictionary<string, T> items, string id, T item, bool isRemoved)
+        {
+            if (isRemoved)
+            {
+                items.Remove(id);
+            }
+            else
+            {
+                items[id] = item;
+            }
+        }
+    }
+}

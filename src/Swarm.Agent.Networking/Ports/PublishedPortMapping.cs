@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Networking.Ipvs;
+using Swarm.Networking.Overlays;
+
+namespace Swarm.Agent.Networking;
+
+/// <summary>
+/// Converts the ports that the managers sent to the published ports of this node. Each port leads to one service or task. Does no I/O. Use
+/// each instance for one desired state.
+/// </summary>
+/// <param name="problems">Receives the ports that are omitted, with the reason.</param>
+internal sealed class PublishedPortMapping(ICollection<string> problems)
+{
+    private readonly HashSet<(IpvsProtocol, uint)> _ports = [];
+
+    public List<PublishedPort> GetPorts(NetworkMapping input, OverlayNetwork network)
+    {
+        var ports = new List<PublishedPort>();
+        if (input.IsIngress)
+        {
+            // The services of the network are in the same order as those of the input.
+            for (int i = 0; i < input.Services.Count; i++)
+            {
+                foreach (PublishedServicePort port in input.Services[i].Service.Ports)
+                {
+                    Add(ports, port.Port, network.Services[i].Name, port.IsLocal, port.HostAddress, port.IsTranslated);
+                }
+            }
+        }
+
+        foreach (LocalTask task in input.TasksWithPorts)
+        {
+            // Without access to the outside, the task can only reply to this node.
+            bool canReply = network.Endpoints.Any(e => e.Name == task.Id && e.IsDefaultRoute);
+            foreach (PortConfig port in task.Ports)
+            {
+                Add(ports, port, task.Id, canReply, "");
+            }
+        }
+
+        return ports;
+    }
+
+    private void Add(
+        List<PublishedPort> ports,
+        PortConfig? port,
+        string service,
+        bool isLocal,
+        string hostAddress,
+        bool isTranslated = false
+    )
+    {
+        if (port is null || port.PublishedPort is 0 or > ushort.MaxValue || port.TargetPort is 0 or > ushort.MaxValue)
+        {
+            return;
+        }
+
+        IpvsProtocol protocol = port.Protocol switch
+        {
+            PortConfig.Types.Protocol.Udp => IpvsProtocol.Udp,
+            PortConfig.Types.Protocol.Sctp => IpvsProtocol.Sctp,
+            _ => IpvsProtocol.Tcp,
+        };
+        IPAddress? address = null;
+        string text = $"{port.PublishedPort}/{protocol.ToString().ToLowerInvariant()}";
+        if (hostAddress.Length > 0 && !IPAddress.TryParse(hostAddress, out address))
+        {
+            problems.Add($"port {text} is not published: '{hostAddress}' is not an IP address. Correct the port of the service {service}.");
+        }
+        else if (!_ports.Add((protocol, port.PublishedPort)))
+        {
+            problems.Add(
+                $"port {text} is not published for {service}: another service or task of this node already uses it. Publish another port."
+            );
+        }
+        else
+        {
+            ports.Add(
+                new PublishedPort(protocol, (ushort)port.PublishedPort, service, (ushort)port.TargetPort)
+                {
+                    IsLocal = isLocal,
+                    IsTranslated = isTranslated,
+                    HostAddress = address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address,
+                }
+            );
+        }
+    }
+}

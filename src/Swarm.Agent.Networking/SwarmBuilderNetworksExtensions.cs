@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Internal;
+using Swarm.Agent.Networking;
+using Swarm.Core;
+using Swarm.Runtime;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Connects the tasks of a node to networks.</summary>
+public static class SwarmBuilderNetworksExtensions
+{
+    /// <summary>
+    /// Lets the tasks of the node join networks of the cluster, and publishes ports of services on this machine. Needs Linux and root. If
+    /// something is missing, the node logs it once (event 900), and runs all other tasks as before. The last call replaces earlier calls.
+    /// The node also gets the executor for <c>swarmctl network doctor</c>.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="configure">Sets the options. The state directory is required.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configure);
+        builder.Services.Replace(
+            ServiceDescriptor.Singleton<INodeNetworks>(services =>
+            {
+                var options = new NodeNetworksOptions();
+                configure(options);
+                return new NodeNetworks(options, services.GetService<ILoggerFactory>(), services.GetService<TimeProvider>());
+            })
+        );
+        if (builder.Services.Any(static s => s.ServiceType == typeof(NetworkCheckExecutor)))
+        {
+            return builder;
+        }
+
+        builder.Services.AddSingleton(static services => new NetworkCheckExecutor(services.GetRequiredService<IMailboxFactory>(), () =>
+            (services.GetRequiredService<INodeNetworks>() as NodeNetworks)?.GetFailures() ?? []
+        ));
+        return builder.UseExecutor(static services => services.GetRequiredService<NetworkCheckExecutor>());
+    }
+}

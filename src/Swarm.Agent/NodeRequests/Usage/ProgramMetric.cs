@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Swarm.Agent.Requests;
+using Swarm.Agent.Tasks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Internal;
+
+/// <summary>A metric that the host program supplies. Its value is the total of a service.</summary>
+/// <param name="Name">The name in the target "metric=NAME:VALUE".</param>
+/// <param name="Read">Reads the value.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ProgramMetric(string Name, Func<CancellationToken, Task<double>> Read);

@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
+namespace Swarm.Client.Internal;
+
+/// <summary>Converts the paths of fields to names for people. Thread-safe.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class SpecFieldNames
+{
+    // The first match replaces the start of a path. The rest of the path becomes words.
+    private static readonly (string Start, string Name)[] Starts =
+    [
+        ("annotations.labels", "label"),
+        ("annotations", ""),
+        ("replicated", ""),
+        ("replicated_job", "job"),
+        ("endpoint.ports", "port"),
+        ("task.force_update", "restarts on request"),
+        ("task.resources.limits.nano_cpus", "processor limit"),
+        ("task.resources.limits.memory_bytes", "memory limit"),
+        ("task.resources.limits.pids", "process limit"),
+        ("task.resources.reservations.nano_cpus", "reserved processors"),
+        ("task.resources.reservations.memory_bytes", "reserved memory"),
+        ("task.resources.reservations", "reserved"),
+        ("task.placement.constraints", "constraint"),
+        ("task.placement.max_replicas", "maximum replicas on a node"),
+        ("task.networks", "network"),
+        ("task.container.labels", "container label"),
+        ("task.container", ""),
+        ("task.generic.kind", "executor"),
+        ("task.generic.payload", ""),
+        ("task", ""),
+    ];
+
+    private static readonly Dictionary<string, string> Words = new(StringComparer.Ordinal)
+    {
+        ["env"] = "environment variable",
+        ["args"] = "argument",
+        ["dir"] = "working directory",
+        ["mounts"] = "mount",
+        ["secrets"] = "secret",
+        ["configs"] = "config",
+        ["volumes"] = "volume",
+        ["healthcheck"] = "health check",
+        ["dns_config"] = "DNS",
+    };
+
+    /// <summary>Gets the name of a field. Example: <c>task.container.secrets[key]</c> is "secret key".</summary>
+    public static string Of(string path)
+    {
+        int bracket = path.IndexOf('[', StringComparison.Ordinal);
+        (string field, string key) = bracket < 0 ? (path, "") : (path[..bracket], path[(bracket + 1)..^1]);
+        (string start, string name) = Starts.FirstOrDefault(
+            s => (field + ".").StartsWith(s.Start + ".", StringComparison.Ordinal),
+            (Start: "", Name: "")
+        );
+        IEnumerable<string> rest = field[start.Length..].Split('.').Select(static w => Words.GetValueOrDefault(w) ?? w.Replace('_', ' '));
+        string text = string.Join(' ', rest.Prepend(name).Append(key).Where(static w => w.Length > 0));
+        return text.Length > 0 ? text : path.Replace('.', ' ').Replace('_', ' ');
+    }
+}

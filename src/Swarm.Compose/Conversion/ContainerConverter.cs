@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
+
+namespace Swarm.Compose;
+
+/// <summary>Converts the container of a service.</summary>
+internal static class ContainerConverter
+{
+    private const string AllCapabilities = "ALL";
+
+    /// <summary>Converts a container.</summary>
+    /// <param name="service">The long form of the service.</param>
+    /// <param name="names">The names of the stack.</param>
+    /// <param name="scope">Reads files.</param>
+    /// <param name="target">The spec of the service. It receives the container.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
+    public static void Apply(ComposeMap service, StackNames names, ComposeScope scope, ServiceSpec target)
+    {
+        ComposeMap? limits = service.Map("deploy")?.Map("resources")?.Map("limits");
+        ContainerSpec spec = target.Task.Container = new ContainerSpec
+        {
+            Image = service.Text("image"),
+            Command = { service.Texts("entrypoint") },
+            Args = { service.Texts("command") },
+            Env = { GetEnvironment(service) },
+            Hostname = service.Text("hostname"),
+            Dir = service.Text("working_dir"),
+            User = service.Text("user"),
+            Groups = { service.Texts("group_add") },
+            Init = service.Find("init") is null ? null : service.Flag("init"),
+            Tty = service.Flag("tty"),
+            OpenStdin = service.Flag("stdin_open"),
+            ReadOnly = service.Flag("read_only"),
+            StopSignal = service.Text("stop_signal"),
+            StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period")),
+            Isolation = service.Word("isolation", Isolation.Default),
+
+            // The address can also be "host-gateway", so it is not checked.
+            Hosts = { service.Texts("extra_hosts").Select(TaskText.ToHostLine) },
+            DnsConfig = ConvertDns(service),
+            OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
+
+            // In Compose files, -1 means no limit.
+            PidsLimit = Math.Max(0, limits?.Parse("pids", ComposeText.ParseSigned, 0L) ?? 0),
+            Privileges = new Privileges(),
+        };
+        var builder = new ContainerBuilder(spec);
+        if (service.Map("healthcheck") is { } check)
+        {
+            SetHealthCheck(check, builder);
+        }
+
+        names.AddLabels(spec.Labels, service.Map("labels"));
+        StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
+        spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
+        spec.Secrets.AddRange(DataConverter.GetReferences(service, "secret", names).Select(static s => s.ToSecret()));
+        spec.Configs.AddRange(DataConverter.GetReferences(service, "config", names).Select(static c => c.ToConfig()));
+        SetLimits(service, builder);
+        SetSecurity(service, spec, names, scope);
+    }
+
+    /// <summary>Gets the environment variables of a service, in ordinal order.</summary>
+    /// <param name="service">The long form of the service.</param>
+    /// <returns>NAME=VALUE. Only NAME if the variable has no value.</returns>
+    public static IEnumerable<string> GetEnvironment(ComposeMap service) =>
+        (service.Map("environment")?.Entries ?? [])
+            .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
+            .Order(StringComparer.Ordinal);
+
+    private static ContainerSpec.Types.DNSConfig? ConvertDns(ComposeMap service)
+    {
+        var dns = new ContainerSpec.Types.DNSConfig
+        {
+            Nameservers = { service.Texts("dns") },
+            Search = { service.Texts("dns_search") },
+            Options = { service.Texts("dns_opt") },
+        };
+        return dns.Nameservers.Count + dns.Search.Count + dns.Options.Count == 0 ? null : dns;
+    }
+
+    private static void SetHealthCheck(ComposeMap check, ContainerBuilder builder)
+    {
+        bool isDisabled = check.Flag("disable");
+        if (isDisabled && check.List("test").Count > 0)
+        {
+            throw check.Reject("the health check is disabled, but it has a test: remove one of the keys disable and test");
+        }
+
+        ComposeMap values = isDisabled ? ComposeMap.Empty : check;
+        int retries = (int)Math.Min(int.MaxValue, values.Parse("retries", ComposeText.ParseNumber, 0UL));
+        builder.ChangeHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
+        builder.Change(spec => spec.Healthcheck.Test.AddRange(isDisabled ? [ContainerBuilder.NoTest] : check.Texts("test")));
+
+        // Docker stores 0 for missing times.
+        TimeSpan Time(string key) => values.Time(key) ?? TimeSpan.Zero;
+    }
+
+    private static void SetLimits(ComposeMap service, ContainerBuilder builder)
+    {
+        // A capability that is added and removed is added.
+        Array.ForEach(Normalize(service.Texts("cap_drop")), name => builder.DropCapability(name));
+        Array.ForEach(Normalize(service.Texts("cap_add")), name => builder.AddCapability(name));
+        foreach (ComposeEntry entry in (service.Map("ulimits")?.Entries ?? []).OrderBy(static e => e.Key, StringComparer.Ordinal))
+        {
+            var limit = (ComposeMap)entry.Value;
+            builder.Ulimit(entry.Key, limit.Parse("soft", ComposeText.ParseSigned, 0L), limit.Parse("hard", ComposeText.ParseSigned, 0L));
+        }
+    }
+
+    private static string[] Normalize(IEnumerable<string> capabilities)
+    {
+        const string Prefix = "CAP_";
+        string[] names =
+        [
+            .. capabilities
+                .Select(static c => c.Trim().ToUpperInvariant())
+                .Select(static c => c == AllCapabilities || c.StartsWith(Prefix, StringComparison.Ordinal) ? c : Prefix + c)
+                .Distinct(StringComparer.Ordinal)
+                .Order(StringComparer.Ordinal),
+        ];
+        return names.Contains(AllCapabilities) ? [AllCapabilities] : names;
+    }
+
+    private static void SetSecurity(ComposeMap service, ContainerSpec spec, StackNames names, ComposeScope scope)
+    {
+        const string Profile = "seccomp=/";
+        foreach (ComposeNode option in service.List("security_opt"))
+        {
+            string text = ((ComposeScalar)option).Text;
+            StackConverter.Check(option.At, () =>
+                SecurityText.Apply(
+                    spec,
+                    text.StartsWith(Profile, StringComparison.Ordinal) ? "seccomp=" + scope.ReadText(text[(Profile.Length - 1)..]) : text
+                )
+            );
+        }
+
+        foreach (ComposeEntry source in service.Map("credential_spec")?.Entries ?? [])
+        {
+            string place = ((ComposeScalar)source.Value).Text;
+            if (source.Key == "config")
+            {
+                // The node reads this config. The container gets no file with it.
+                place = names.GetName(source.At, "config", place);
+                spec.Configs.Add(new ConfigReference { ConfigName = place, Runtime = new RuntimeTarget() });
+            }
+
+            string text = $"credentialspec={source.Key}://{place}";
+            StackConverter.Check(source.At, () => SecurityText.Apply(spec, text));
+        }
+    }
+}

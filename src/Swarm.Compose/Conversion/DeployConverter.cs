@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
+
+namespace Swarm.Compose;
+
+/// <summary>Converts the section <c>deploy</c> of a service: its mode, resources, placement, restarts and updates.</summary>
+internal static class DeployConverter
+{
+    /// <summary>Sets the policies of a service.</summary>
+    /// <param name="service">The long form of the service.</param>
+    /// <param name="deploy">Its section <c>deploy</c>.</param>
+    /// <param name="spec">The spec. It changes.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
+    public static void Apply(ComposeMap service, ComposeMap deploy, ServiceSpec spec)
+    {
+        var builder = new ServiceBuilder(spec);
+        SetMode(deploy, builder);
+        if (deploy.Map("update_config") is { } update)
+        {
+            builder.ChangeUpdate(config => SetUpdate(update, config));
+        }
+
+        if (deploy.Map("rollback_config") is { } rollback)
+        {
+            builder.ChangeRollback(config => SetUpdate(rollback, config));
+        }
+
+        SetRestart(deploy.Map("restart_policy"), service.Text("restart"), builder);
+        spec.Task.Placement = ConvertPlacement(deploy.Map("placement") ?? ComposeMap.Empty);
+        spec.Task.Resources = new ResourceRequirements
+        {
+            Limits = ConvertResources(deploy.Map("resources")?.Map("limits")),
+            Reservations = ConvertResources(deploy.Map("resources")?.Map("reservations")),
+        };
+    }
+
+    private static void SetMode(ComposeMap deploy, ServiceBuilder builder)
+    {
+        string mode = deploy.Text("mode");
+        ulong replicas = deploy.Parse("replicas", ComposeText.ParseNumber, 1UL);
+        if (mode is "global" or "global-job" && deploy.Find("replicas") is { } given)
+        {
+            throw given.Reject($"the mode {mode} has one task on each node: remove this key, or use another mode");
+        }
+
+        builder.Mode(mode, replicas);
+    }
+
+    private static void SetUpdate(ComposeMap section, UpdateConfig config)
+    {
+        config.Parallelism = section.Parse("parallelism", ComposeText.ParseNumber, config.Parallelism);
+        config.Delay = GoDuration.ToMessage(section.Time("delay") ?? TimeSpan.Zero);
+
+        // As in Docker, 0 means the default time.
+        config.Monitor = section.Time("monitor") is { Ticks: not 0 } monitor ? GoDuration.ToMessage(monitor) : null;
+        config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecText.ParseRatio, config.MaxFailureRatio);
+        config.FailureAction = section.Word("failure_action", config.FailureAction);
+        config.Order = section.Word("order", config.Order);
+    }
+
+    // The key "restart" is for containers on one machine. It has an effect if there is no policy for the cluster.
+    private static void SetRestart(ComposeMap? policy, string restart, ServiceBuilder builder)
+    {
+        if (policy is not null)
+        {
+            ulong attempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL);
+            builder.Restart(SpecText.ParseWord<Condition>(policy.Text("condition")), policy.Time("delay"), attempts, policy.Time("window"));
+            return;
+        }
+
+        _ = restart.Split(':') switch
+        {
+            ["no"] => builder.NeverRestart(),
+            ["always" or "unless-stopped"] => builder.RestartAlways(),
+            ["on-failure"] => builder.RestartOnFailure(),
+            ["on-failure", var number] => builder.Restart(Condition.OnFailure, maxAttempts: ComposeText.ParseNumber(number)),
+            _ => builder,
+        };
+    }
+
+    private static Placement ConvertPlacement(ComposeMap placement) =>
+        new()
+        {
+            Constraints = { placement.Texts("constraints") },
+            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => TaskText.ToPreference(p.Text("spread"))) },
+            MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
+        };
+
+    private static Resources? ConvertResources(ComposeMap? section)
+    {
+        if (section is null)
+        {
+            return null;
+        }
+
+        var resources = new Resources
+        {
+            NanoCpus = section.Parse("cpus", SpecText.ParseCpus, 0L),
+            MemoryBytes = section.Parse("memory", SpecText.ParseBytes, 0L),
+        };
+        foreach (ComposeMap item in section.List("generic_resources").Cast<ComposeMap>())
+        {
+            ComposeMap count = item.Map("discrete_resource_spec") ?? throw item.Reject("the key discrete_resource_spec is missing");
+            resources.Generic.Add(TaskText.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
+        }
+
+        return resources;
+    }
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>Validates the spec of a service, and finds the place in the file for the error.</summary>
+internal static class ServiceCheck
+{
+    private static readonly Dictionary<string, string[]> _places = new (SpecRule Rule, string Place)[]
+    {
+        (SpecRules.ImageForm, "image"),
+        (SpecRules.StopSignal, "stop_signal"),
+        (SpecRules.StopGrace, "stop_grace_period"),
+        (SpecRules.HealthTime, "healthcheck"),
+        (SpecRules.MountDuplicate, "volumes"),
+        (SpecRules.MountSource, "volumes"),
+        (SpecRules.MountClusterVolume, "volumes"),
+        (SpecRules.SecretTarget, "secrets"),
+        (SpecRules.StartOrderLabel, "depends_on"),
+        (SpecRules.PortRange, "ports"),
+        (SpecRules.PortDuplicate, "ports"),
+        (SpecRules.PortIngressVip, "ports"),
+        (SpecRules.Constraint, "deploy.placement.constraints"),
+        (SpecRules.CpuFloor, "deploy.resources"),
+        (SpecRules.MemoryFloor, "deploy.resources"),
+        (SpecRules.GenericResource, "deploy.resources"),
+        (SpecRules.RestartDelay, "deploy.restart_policy"),
+        (SpecRules.RestartWindow, "deploy.restart_policy"),
+        (SpecRules.JobUpdate, "deploy.mode"),
+        (SpecRules.ReplicaCount, "deploy.replicas"),
+        (SpecRules.ScalingLabel, "deploy.labels"),
+        (SpecRules.ProcessDirectory, "working_dir"),
+        (SpecRules.ProcessUser, "user"),
+    }.ToDictionary(static p => p.Rule.Id, static p => p.Place.Split('.'), StringComparer.Ordinal);
+
+    /// <summary>Validates a service.</summary>
+    /// <param name="service">The key and the long form of the service.</param>
+    /// <param name="spec">Its spec.</param>
+    /// <exception cref="SwarmException">The spec is not valid. The message starts with the place of the problem.</exception>
+    public static void Validate(ComposeEntry service, ServiceSpec spec)
+    {
+        try
+        {
+            SpecValidator.Validate(spec, acceptNames: true);
+        }
+        catch (SwarmException e)
+        {
+            throw ComposeRules.Value.Rejection(FindPlace(service, e.Reason ?? ""), SpecErrors.Explain(e));
+        }
+    }
+
+    private static ComposePosition FindPlace(ComposeEntry service, string rule)
+    {
+        ComposeNode? node = service.Value;
+        foreach (string key in _places.GetValueOrDefault(rule, []))
+        {
+            node = (node as ComposeMap)?.Find(key);
+        }
+
+        return node is null || node == service.Value ? service.At : node.At;
+    }
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>Converts a service of a Compose file to its spec.</summary>
+internal static class ServiceConverter
+{
+    /// <summary>Converts a service.</summary>
+    /// <param name="entry">The key and the long form of the service.</param>
+    /// <param name="names">The names of the stack.</param>
+    /// <param name="scope">Reads files, and collects warnings.</param>
+    /// <returns>The spec. It is not validated yet.</returns>
+    /// <exception cref="SwarmException">A value of the service is not valid.</exception>
+    public static ServiceSpec Convert(ComposeEntry entry, StackNames names, ComposeScope scope)
+    {
+        var service = (ComposeMap)entry.Value;
+        ComposeMap deploy = service.Map("deploy") ?? ComposeMap.Empty;
+        var spec = new ServiceSpec
+        {
+            Annotations = names.Annotate(names.Scope(entry.Key), deploy.Map("labels")),
+            Task = new TaskSpec(),
+            Endpoint = new EndpointSpec { Mode = deploy.Word("endpoint_mode", EndpointSpec.Types.ResolutionMode.Vip) },
+        };
+        DeployConverter.Apply(service, deploy, spec);
+        NetworkConverter.Join(entry.Key, service, spec, names);
+        if (ProcessConverter.IsProcess(service))
+        {
+            ProcessConverter.Apply(service, spec, names, scope);
+        }
+        else
+        {
+            spec.Annotations.Labels[StackLabels.Image] = service.Text("image");
+            ContainerConverter.Apply(service, names, scope, spec);
+            spec.Task.LogDriver = service.Map("logging") is { } log ? StackNames.ToDriver(log.Text("driver"), log.Map("options")) : null;
+        }
+
+        Publish(service, spec);
+        return spec;
+    }
+
+    // As in Docker, the order in the file does not matter. So another order does not restart the tasks.
+    private static void Publish(ComposeMap service, ServiceSpec spec)
+    {
+        IEnumerable<(ComposePosition At, PortPublication Port)> ports = service
+            .List("ports")
+            .Cast<ComposeMap>()
+            .Select(p => (p.At, ConvertPort(p, spec.Annotations)))
+            .OrderBy(static p => p.Item2.Port.PublishedPort)
+            .ThenBy(static p => p.Item2.Port.TargetPort)
+            .ThenBy(static p => p.Item2.Port.Protocol.ToString(), StringComparer.Ordinal)
+            .ThenBy(static p => p.Item2.Port.PublishMode.ToString(), StringComparer.Ordinal);
+        foreach ((ComposePosition at, PortPublication port) in ports)
+        {
+            StackConverter.Check(at, () => port.AddTo(spec));
+        }
+    }
+
+    private static PortPublication ConvertPort(ComposeMap port, Annotations service)
+    {
+        var config = new PortConfig
+        {
+            Name = port.Text("name"),
+            TargetPort = port.Parse("target", PortText.ReadNumber, 0U),
+            PublishedPort = port.Parse("published", PortText.ReadNumber, 0U),
+            Protocol = port.Parse("protocol", PortText.ReadProtocol, PortConfig.Types.Protocol.Tcp),
+            PublishMode = port.Parse("mode", PortText.ReadMode, PortConfig.Types.PublishMode.Ingress),
+        };
+        IPAddress? address = port.Parse<IPAddress?>("host_ip", NetworkText.ParseAddress, null);
+
+        // Compose has no keys for the other options, so users set the label themselves.
+        PublishOptions options = PublishOptions.Get(service, config);
+        return new PortPublication(config, options with { HostAddress = address ?? options.HostAddress });
+    }
+}

@@ -1,0 +1,157 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>The forms of a mount: <c>data:/var/lib/data:ro</c>, or a mapping with <c>type</c>, <c>source</c> and <c>target</c>.</summary>
+internal static partial class MountShape
+{
+    /// <summary>The list of mounts of a service.</summary>
+    public static readonly Shape List = Shapes.List(Read);
+
+    /// <summary>Directories in memory: <c>/run</c>, or <c>/run:size=64m</c>. The long form is a list of mounts.</summary>
+    public static readonly Shape Memory = static (node, scope) =>
+    {
+        // Texts with variables have no long form, and the order of the mounts must not change.
+        var list = (ComposeList)Shapes.Texts(node, scope)!;
+        return scope.KeepsAny(list)
+            ? list
+            : new ComposeList(list.At, [.. list.Items.OfType<ComposeScalar>().Select(i => ReadMemory(i, scope))], list.Merge);
+    };
+
+    private static readonly string[] _propagations = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
+
+    private static readonly Shape _fields = Shapes.Keys(
+        new()
+        {
+            ["type"] = Shapes.OneOf("volume", "bind", "tmpfs", "npipe", "cluster", "image"),
+            ["source"] = Shapes.Text,
+            ["target"] = Shapes.Text,
+            ["read_only"] = Shapes.Flag,
+            ["consistency"] = Shapes.OneOf("default", "consistent", "cached", "delegated"),
+            ["bind"] = Shapes.Keys(
+                new()
+                {
+                    ["propagation"] = Shapes.OneOf(_propagations),
+                    ["create_host_path"] = Shapes.Flag,
+                    ["recursive"] = Shapes.OneOf("enabled", "disabled", "writable", "readonly"),
+                    ["selinux"] = Shapes.Ignored("use security_opt, such as label=type:TYPE"),
+                }
+            ),
+            ["volume"] = Shapes.Keys(
+                new()
+                {
+                    ["nocopy"] = Shapes.Flag,
+                    ["subpath"] = Shapes.Text,
+                    ["labels"] = Shapes.Labels,
+                }
+            ),
+            ["tmpfs"] = Shapes.Keys(new() { ["size"] = Shapes.Bytes, ["mode"] = Shapes.Mode(ComposeText.MaxMode) }),
+            ["image"] = Shapes.Keys(new() { ["subpath"] = Shapes.Text }),
+            ["cluster"] = static (_, _) => null,
+        }
+    );
+
+    private static ComposeNode? Read(ComposeNode node, ComposeScope scope)
+    {
+        if (scope.Keeps(node))
+        {
+            return node;
+        }
+
+        ComposeMap mount = node is ComposeScalar scalar ? ReadText(scalar, scope) : (ComposeMap)_fields(node, scope)!;
+        string type = mount.Text("type");
+        if (mount.Text("target").Length == 0)
+        {
+            throw node.Reject("the mount has no target: add the path in the container");
+        }
+
+        return type == "bind" && mount.Text("source") is { Length: > 0 } source
+            ? mount.With("source", new ComposeScalar(node.At, scope.GetPath(source)))
+            : mount.WithDefault(new ComposeScalar(node.At, "volume"), "type");
+    }
+
+    // SOURCE:TARGET:OPTIONS. A path as source means a directory of the node, and a name means a volume.
+    private static ComposeMap ReadText(ComposeScalar scalar, ComposeScope scope)
+    {
+        Match parts = Parts().Match(scalar.Text);
+        if (!parts.Success)
+        {
+            throw scalar.Reject($"\"{scalar.Text}\" is not a mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as data:/var/lib/data");
+        }
+
+        string source = parts.Groups["source"].Value;
+        bool isPath = source.Length > 0 && (source[0] is '.' or '/' or '~' || ComposeScope.IsWindowsPath(source));
+        ComposeMap mount = new ComposeMap(scalar.At, []).With("type", Text(isPath ? "bind" : "volume"));
+        mount = source.Length == 0 ? mount : mount.With("source", Text(source));
+        mount = mount.With("target", Text(parts.Groups["target"].Value));
+        foreach (string option in parts.Groups["options"].Value.Split(',', StringSplitOptions.RemoveEmptyEntries))
+        {
+            switch (option)
+            {
+                case "ro" or "rw":
+                    mount = option == "ro" ? mount.With("read_only", Text("true", isQuoted: false)) : mount.Without("read_only");
+                    break;
+                case "nocopy":
+                    mount = mount.WithDefault(Text("true", isQuoted: false), "volume", "nocopy");
+                    break;
+                case var _ when _propagations.Contains(option):
+                    mount = mount.Without("bind").WithDefault(Text(option), "bind", "propagation");
+                    break;
+                default:
+                    scope.Warn(scalar.At, $"the option {option} is ignored, as with docker stack deploy");
+                    break;
+            }
+        }
+
+        return mount;
+
+        ComposeScalar Text(string value, bool isQuoted = true) => new(scalar.At, value, isQuoted);
+    }
+
+    // These options have the format of the command mount, so the mode is always octal.
+    private static ComposeMap ReadMemory(ComposeScalar scalar, ComposeScope scope)
+    {
+        string[] parts = scalar.Text.Split(':', 2);
+        ComposeMap mount = new ComposeMap(scalar.At, [])
+            .With("type", new ComposeScalar(scalar.At, "tmpfs"))
+            .With("target", new ComposeScalar(scalar.At, parts[0]));
+        foreach (string option in parts.Length == 1 ? [] : parts[1].Split([';', ','], StringSplitOptions.RemoveEmptyEntries))
+        {
+            (string key, string value) = SpecText.ParsePair(option);
+            switch (key)
+            {
+                case "size" when !value.EndsWith('%'):
+                    new ComposeScalar(scalar.At, value).Parse(SpecText.ParseBytes);
+                    mount = mount.WithDefault(new ComposeScalar(scalar.At, value), "tmpfs", key);
+                    break;
+                case "mode":
+                    var mode = new ComposeScalar(scalar.At, "0" + value);
+                    mode.Parse(static text => ComposeText.ParseMode(text, ComposeText.MaxMode));
+                    mount = mount.WithDefault(mode, "tmpfs", key);
+                    break;
+                case "ro" or "rw":
+                    mount =
+                        key == "ro"
+                            ? mount.With("read_only", new ComposeScalar(scalar.At, "true", isQuoted: false))
+                            : mount.Without("read_only");
+                    break;
+                case "noexec" or "nosuid" or "nodev":
+                    break; // The engine always sets them.
+                default:
+                    scope.Warn(scalar.At, $"the option {option} is ignored: services can only set size, mode and ro for memory");
+                    break;
+            }
+        }
+
+        return mount;
+    }
+
+    // A letter with a colon is a drive of Windows if a path follows it. Otherwise it is the name of a volume.
+    [GeneratedRegex(
+        @"^(?:(?<source>[A-Za-z]:[\\/][^:]*(?=:(?:[\\/]|[A-Za-z]:))|(?![A-Za-z]:\\)[^:]+):)?(?<target>[A-Za-z]:[\\/][^:]*|[^:]+)(?::(?<options>[^:]+))?$",
+        RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex Parts();
+}

@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>The forms of a published port: <c>8080:80/udp</c>, or a mapping with <c>target</c> and <c>published</c>.</summary>
+internal static class PortShape
+{
+    /// <summary>The list of ports. One text can describe a range, so the long form can have more ports.</summary>
+    public static readonly Shape List = static (node, scope) =>
+        node is ComposeList list
+            ? new ComposeList(list.At, [.. list.Items.SelectMany(i => Read(i, scope))], list.Merge)
+            : throw node.Expected("a list");
+
+    private static readonly Shape _fields = Shapes.Keys(
+        new()
+        {
+            ["target"] = Shapes.Number,
+            ["published"] = ReadPublished,
+            ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
+            ["mode"] = Shapes.OneOf("ingress", "host"),
+            ["host_ip"] = Shapes.Value(NetworkText.ParseAddress),
+            ["name"] = Shapes.Text,
+            ["app_protocol"] = Shapes.Ignored("a port forwards all data"),
+        }
+    );
+
+    private static IEnumerable<ComposeNode> Read(ComposeNode node, ComposeScope scope)
+    {
+        if (scope.Keeps(node))
+        {
+            return [node];
+        }
+
+        if (node is ComposeScalar scalar)
+        {
+            return scalar.Parse(ParseShort).Select(p => Write(scalar.At, p));
+        }
+
+        var port = (ComposeMap)_fields(node, scope)!;
+        if (port.Find("target") is null)
+        {
+            throw node.Reject("the key target is missing");
+        }
+
+        return [port];
+    }
+
+    // An empty text means any port. From a range, Docker Compose selects a free port of its machine.
+    private static ComposeNode? ReadPublished(ComposeNode node, ComposeScope scope)
+    {
+        ComposeScalar published = Shapes.RequireScalar(node);
+        int dash = scope.Keeps(node) ? -1 : published.Text.IndexOf('-', StringComparison.Ordinal);
+        if (dash > 0)
+        {
+            scope.Warn(
+                node.At,
+                "only the first port of this range is published: use a text such as 8080-8081:80-81 to publish several ports"
+            );
+            published = new ComposeScalar(node.At, published.Text[..dash]);
+        }
+
+        return published.Text.Length == 0 ? null : Shapes.Number(published, scope);
+    }
+
+    // In Compose files, a port with fields is a mapping.
+    private static IReadOnlyList<PortPublication> ParseShort(string text) =>
+        text.AsSpan().ContainsAny(',', '=')
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "use PUBLISHED:TARGET, such as 8080:80, or a mapping with target and published"
+            )
+            : PublishText.Parse(text);
+
+    private static ComposeMap Write(ComposePosition at, PortPublication port)
+    {
+        ComposeMap map = new ComposeMap(at, [])
+            .With("mode", Text(port.Port.PublishMode.ToString()))
+            .With("target", Number(port.Port.TargetPort));
+        map = port.Port.PublishedPort == 0 ? map : map.With("published", Number(port.Port.PublishedPort));
+        map = map.With("protocol", Text(port.Port.Protocol.ToString()));
+        return port.Options.HostAddress is { } address ? map.With("host_ip", Text(address.ToString())) : map;
+
+        ComposeScalar Number(uint value) => new(at, value.ToString(CultureInfo.InvariantCulture), isQuoted: false);
+
+        ComposeScalar Text(string value) => new(at, value.ToLowerInvariant());
+    }
+}

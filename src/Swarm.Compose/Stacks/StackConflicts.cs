@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Compose;
+
+/// <summary>
+/// Finds the objects of the cluster that prevent a deployment. The managers check the same, but only for one object at a time. Then a part of
+/// the stack would already have changed. Pure functions.
+/// </summary>
+internal static class StackConflicts
+{
+    /// <summary>Rejects a stack that needs the name, the port or the subnet of another object, or another mode of a service.</summary>
+    /// <param name="stack">The desired state.</param>
+    /// <param name="deployed">The objects that exist.</param>
+    /// <param name="removed">The services that the deployment removes first.</param>
+    /// <exception cref="SwarmException">FailedPrecondition: there is a conflict.</exception>
+    public static void RequireNone(Stack stack, DeployedStack deployed, IEnumerable<Service> removed)
+    {
+        HashSet<string> names = new(stack.Services.Select(static s => s.Annotations.Name), StringComparer.OrdinalIgnoreCase);
+        Service[] others = [.. deployed.AllServices.Except(removed).Where(s => !names.Contains(ObjectNaming.GetName(s)))];
+        foreach (Service taken in deployed.AllServices.Except(deployed.Services).Where(s => names.Contains(ObjectNaming.GetName(s))))
+        {
+            throw Reject(
+                $"service {ObjectNaming.GetName(taken)} exists, but does not belong to stack {stack.Name}: remove it, or use another name"
+            );
+        }
+
+        foreach (ServiceSpec spec in stack.Services)
+        {
+            string name = spec.Annotations.Name;
+            if (deployed.FindService(name) is { } stored && stored.Spec.ModeCase != spec.ModeCase)
+            {
+                throw Reject($"the mode of service {name} cannot change: run 'swarmctl service rm {name}', and deploy the stack again");
+            }
+
+            if (spec.Task.Networks.FirstOrDefault(n => deployed.FindNetwork(n.Target)?.IsIngress() == true) is { } ingress)
+            {
+                throw Reject($"service {name} cannot join the network {ingress.Target}: remove this network, and publish a port");
+            }
+
+            foreach (Service other in others)
+            {
+                RequireOtherPorts(spec, other.Spec, other.Endpoint);
+            }
+
+            foreach (ServiceSpec other in stack.Services.TakeWhile(s => !ReferenceEquals(s, spec)))
+            {
+                RequireOtherPorts(spec, other, null);
+            }
+        }
+
+        foreach (NetworkSpec spec in stack.Networks)
+        {
+            RequireFree(stack, spec, deployed);
+        }
+
+        _ = Order(stack.Services, deployed);
+    }
+
+    /// <summary>Orders services so that each one follows the services that it needs to be updated.</summary>
+    /// <param name="services">The services of the stack.</param>
+    /// <param name="deployed">The objects that exist.</param>
+    /// <returns>The same services. Where the order does not matter, it stays.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: services exchange their ports.</exception>
+    public static List<ServiceSpec> Order(IEnumerable<ServiceSpec> services, DeployedStack deployed)
+    {
+        List<ServiceSpec> rest = [.. services],
+            ordered = [];
+        Dictionary<string, Service?> stored = rest.ToDictionary(
+            static s => s.Annotations.Name,
+            s => deployed.FindService(s.Annotations.Name)
+        );
+        while (rest.Count > 0)
+        {
+            // A service gets a port after its former service has released it. If another service must complete first, it gets its new spec
+            // first. Otherwise its old result would start the update of this service.
+            IEnumerable<ServiceSpec> free = rest.Where(s => !rest.Exists(o => HoldsPort(o, s)));
+            ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => StartOrder.MustComplete(s.Annotations, o.Annotations.Name)))
+                ?? free.FirstOrDefault()
+                ?? throw Reject(
+                    $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} exchange their ports: "
+                        + "first deploy the stack without the ports of one of them"
+                );
+            ordered.Add(next);
+            rest.RemoveAll(s => ReferenceEquals(s, next));
+        }
+
+        return ordered;
+
+        bool HoldsPort(ServiceSpec holder, ServiceSpec spec) =>
+            !ReferenceEquals(holder, spec)
+            && stored[holder.Annotations.Name] is { } old
+            && FindPort(spec, old.Spec, old.Endpoint) is not null;
+    }
+
+    private static void RequireOtherPorts(ServiceSpec spec, ServiceSpec other, Endpoint? assigned)
+    {
+        if (FindPort(spec, other, assigned) is { } port)
+        {
+            throw Reject(
+                $"service {spec.Annotations.Name} needs port {port.PublishedPort}, but it is already in use by service "
+                    + $"{other.Annotations?.Name}: publish another port, or remove that service"
+            );
+        }
+    }
+
+    private static PortConfig? FindPort(ServiceSpec spec, ServiceSpec other, Endpoint? assigned) =>
+        spec.Endpoint?.Ports.FirstOrDefault(port =>
+            (other.Endpoint?.Ports ?? []).Concat(assigned?.Ports ?? []).Any(used => port.ConflictsWith(used))
+        );
+
+    private static void RequireFree(Stack stack, NetworkSpec spec, DeployedStack deployed)
+    {
+        string name = spec.Annotations.Name;
+        if (deployed.FindNetwork(name) is { } existing)
+        {
+            if (deployed.Networks.Contains(existing))
+            {
+                return;
+            }
+
+            throw Reject(
+                $"network {name} exists, but does not belong to stack {stack.Name}: add external: true to the file, or use another name"
+            );
+        }
+
+        var created = new Network { Spec = spec };
+        foreach (Network other in deployed.AllNetworks.Where(n => !n.IsNodeLocal() && !created.IsNodeLocal()))
+        {
+            foreach (IPNetwork subnet in GetSubnets(created).Where(s => GetSubnets(other).Any(taken => IpRanges.Overlap(s, taken))))
+            {
+                throw Reject(
+                    $"the subnet {subnet} of network {name} overlaps with network {ObjectNaming.GetName(other)}: use another subnet"
+                        + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and deploy the stack again" : "")
+                );
+            }
+        }
+    }
+
+    // The allocator may not have processed a network yet.
+    private static IEnumerable<IPNetwork> GetSubnets(Network network) =>
+        network
+            .GetSubnets()
+            .Concat(
+                (network.Spec?.Ipam?.Configs ?? [])
+                    .Select(static c => IPNetwork.TryParse(c.Subnet, out IPNetwork subnet) ? subnet : default)
+                    .Where(static s => s != default && !AddressPoolRules.IsSizeOnly(s))
+            );
+
+    private static SwarmException Reject(string message) => new(SwarmErrorCode.FailedPrecondition, message);
+}

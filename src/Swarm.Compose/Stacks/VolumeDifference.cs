@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Compose;
+
+/// <summary>
+/// Compares the volumes of a stack with the volumes of its running services. A node ignores the options of a volume that exists already, so
+/// its tasks would get the old data.
+/// </summary>
+internal static class VolumeDifference
+{
+    private const string DefaultDriver = "local";
+
+    /// <summary>Rejects a stack that has another definition of an existing volume.</summary>
+    /// <param name="stack">The desired state.</param>
+    /// <param name="deployed">The objects that exist.</param>
+    /// <exception cref="SwarmException">FailedPrecondition: a volume has another driver or other options.</exception>
+    public static void RequireNone(Stack stack, DeployedStack deployed)
+    {
+        ILookup<string, (Mount Mount, string Service)> existing = deployed
+            .Services.SelectMany(static s => GetVolumes(s.Spec).Select(m => (Mount: m, Service: ObjectNaming.GetName(s))))
+            .ToLookup(static m => m.Mount.Source, StringComparer.Ordinal);
+        foreach (Mount mount in stack.Services.SelectMany(GetVolumes))
+        {
+            foreach ((Mount old, string service) in existing[mount.Source].Where(e => !IsSame(e.Mount.VolumeOptions, mount.VolumeOptions)))
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the volume {mount.Source} exists with another driver or other driver_opts, and volumes cannot change: use a new key for the "
+                        + $"volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl service rm {service}', remove the "
+                        + "volume on its nodes, and deploy the stack again"
+                );
+            }
+        }
+    }
+
+    // The options of external volumes are unknown. Only the volumes of stacks have the label.
+    private static IEnumerable<Mount> GetVolumes(ServiceSpec? spec) =>
+        (spec?.Task?.Container?.Mounts ?? []).Where(static m =>
+            m.Type == Mount.Types.Type.Volume && m.Source.Length > 0 && m.VolumeOptions?.Labels.ContainsKey(StackLabels.Namespace) == true
+        );
+
+    private static bool IsSame(Mount.Types.VolumeOptions? first, Mount.Types.VolumeOptions? second) =>
+        GetDriver(first) == GetDriver(second) && (first?.DriverConfig?.Options ?? []).Equals(second?.DriverConfig?.Options ?? []);
+
+    private static string GetDriver(Mount.Types.VolumeOptions? options) =>
+        options?.DriverConfig is { Name.Length: > 0 } driver ? driver.Name : DefaultDriver;
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Gateway;
+
+/// <summary>
+/// All log messages of this package. Other programs can depend on the ids and names of these events. Add new events, but do not change
+/// existing ones.
+/// </summary>
+internal static partial class GatewayLog
+{
+    [LoggerMessage(EventId = 1101, Level = LogLevel.Warning, Message = "{Problem}")]
+    public static partial void ServiceNotPublished(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 1102,
+        Level = LogLevel.Error,
+        Message = "cannot update the published services. The last ones stay in use: {Reason}"
+    )]
+    public static partial void ServicesNotUpdated(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 1103, Level = LogLevel.Debug, Message = "published {Services} services with {Endpoints} endpoints")]
+    public static partial void ServicesUpdated(ILogger logger, int services, int endpoints);
+
+    [LoggerMessage(
+        EventId = 1104,
+        Level = LogLevel.Warning,
+        Message = "the gateway cannot get the certificates. The last ones stay in use: {Reason}"
+    )]
+    public static partial void CertificatesNotUpdated(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "the gateway cannot use the new certificate of {Host}: {Reason}")]
+    public static partial void CertificateNotUsable(ILogger logger, string host, string reason);
+
+    [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway serves HTTP at {Http} and HTTPS at {Https}")]
+    public static partial void GatewayStarted(ILogger logger, string http, string https);
+
+    [LoggerMessage(
+        EventId = 1107,
+        Level = LogLevel.Warning,
+        Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses"
+    )]
+    public static partial void RequestLoops(ILogger logger, string service);
+
+    [LoggerMessage(
+        EventId = 1108,
+        Level = LogLevel.Information,
+        Message = "{Client} {Method} {Target} {Status} {Milliseconds} ms, service {Service}"
+    )]
+    public static partial void Request(
+        ILogger logger,
+        string client,
+        string method,
+        string target,
+        int status,
+        long milliseconds,
+        string service
+    );
+
+    [LoggerMessage(
+        EventId = 1109,
+        Level = LogLevel.Warning,
+        Message = "the gateway has reached its limit of {Max} connections or requests, and ends the oldest ones of {Address}. "
+            + "For more, raise --gateway-max-connections. The process must be allowed to open four times as many files"
+    )]
+    public static partial void LimitReached(ILogger logger, int max, string address);
+}

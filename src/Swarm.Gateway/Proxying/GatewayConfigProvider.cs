@@ -1,0 +1,221 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Primitives;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Gateway.Publishing;
+using Swarm.ServiceDiscovery;
+using Yarp.ReverseProxy.Configuration;
+
+namespace Swarm.Gateway.Proxying;
+
+/// <summary>
+/// Follows the published services, and gives their addresses to YARP. A single change takes effect immediately. While many changes arrive,
+/// they are applied together at most every 50 ms. Thread-safe.
+/// </summary>
+internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDisposable
+{
+    private static readonly TimeSpan _minInterval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _retryDelay = TimeSpan.FromSeconds(1);
+
+    private readonly ISwarmEndpoints _endpoints;
+    private readonly TimeProvider _time;
+    private readonly ILogger _logger;
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
+    );
+
+    private Task? _work;
+    private CancellationTokenSource _outdated = new();
+    private volatile GatewayConfig _config;
+    private volatile RouteTable<GatewayRoute> _routes = new([]);
+
+    // Only the loop uses these fields.
+    private SwarmServiceList? _services;
+    private Dictionary<string, ServicePublication> _publications = new(StringComparer.Ordinal);
+    private HashSet<string> _problems = new(StringComparer.Ordinal);
+    private RouteTable<GatewayRoute> _nextRoutes = new([]);
+    private bool _mustApply;
+
+    /// <summary>Creates the provider.</summary>
+    /// <param name="endpoints">Finds services and their endpoints.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="logger">Receives problems with labels.</param>
+    public GatewayConfigProvider(ISwarmEndpoints endpoints, TimeProvider time, ILogger<GatewayConfigProvider> logger)
+    {
+        (_endpoints, _time, _logger) = (endpoints, time, logger);
+        _config = new GatewayConfig([], _outdated.Token);
+    }
+
+    /// <summary>Occurs after YARP has received new addresses.</summary>
+    public event Action? Applied;
+
+    /// <summary>Gets the routes of all published services.</summary>
+    public RouteTable<GatewayRoute> Routes => _routes;
+
+    /// <summary>Completes when the published services are known, or after the time limit for the first state of the cluster.</summary>
+    public Task Loaded => _loaded.Task;
+
+    /// <summary>Gets or sets what the first request to the cluster waits for. Set it before YARP reads the configuration.</summary>
+    public Task NotBefore { get; set; } = Task.CompletedTask;
+
+    public IProxyConfig GetConfig()
+    {
+        lock (_lock)
+        {
+            _work ??= Task.Run(RunAsync);
+        }
+
+        return _config;
+    }
+
+    /// <summary>Stops to follow the services. Can be called several times.</summary>
+    /// <returns>Completes when the work has ended.</returns>
+    public async ValueTask DisposeAsync()
+    {
+        Task work;
+        lock (_lock)
+        {
+            work = _work ??= Task.CompletedTask;
+        }
+
+        await _stop.CancelAsync();
+        await work;
+        _loaded.TrySetResult();
+    }
+
+    private async Task RunAsync()
+    {
+        CancellationToken stop = _stop.Token;
+        while (!stop.IsCancellationRequested)
+        {
+            long start = _time.GetTimestamp();
+            TimeSpan interval = _minInterval;
+            try
+            {
+                _changes.Reader.TryRead(out _);
+                await NotBefore.WaitAsync(stop);
+                await UpdateAsync(stop);
+                _loaded.TrySetResult();
+                await _changes.Reader.ReadAsync(stop);
+            }
+            catch (Exception) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e)
+            {
+                GatewayLog.ServicesNotUpdated(_logger, e.Message);
+                interval = _retryDelay;
+            }
+
+            TimeSpan rest = interval - _time.GetElapsedTime(start);
+            if (rest > TimeSpan.Zero)
+            {
+                await Task.Delay(rest, _time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private async Task UpdateAsync(CancellationToken stop)
+    {
+        if (_services is not { ChangeToken.HasChanged: false })
+        {
+            _services = await _endpoints.ListServicesAsync(stop);
+            Observe(_services.ChangeToken);
+            _nextRoutes = ReadServices(_services.Services);
+            _mustApply = true;
+        }
+
+        foreach (ServicePublication publication in _publications.Values)
+        {
+            if (await publication.RefreshAsync(_endpoints, Observe, stop))
+            {
+                _mustApply = true;
+            }
+        }
+
+        if (_mustApply)
+        {
+            await ApplyAsync([.. _publications.Values.Select(static p => p.Cluster!)]);
+            _routes = _nextRoutes;
+            _mustApply = false;
+            Applied?.Invoke();
+        }
+    }
+
+    // YARP applies the new configuration inside the call that cancels the old token. So new routes always find their addresses.
+    private async Task ApplyAsync(IReadOnlyList<ClusterConfig> clusters)
+    {
+        CancellationTokenSource outdated = _outdated;
+        _outdated = new CancellationTokenSource();
+        _config = new GatewayConfig(clusters, _outdated.Token);
+        await outdated.CancelAsync();
+        GatewayLog.ServicesUpdated(_logger, clusters.Count, clusters.Sum(static c => c.Destinations!.Count));
+    }
+
+    private RouteTable<GatewayRoute> ReadServices(IReadOnlyList<Service> services)
+    {
+        var publications = new Dictionary<string, ServicePublication>(StringComparer.Ordinal);
+        var problems = new List<string>();
+
+        // If two services have the same address, the older one keeps it.
+        foreach (
+            Service service in services
+                .OrderBy(static s => s.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue)
+                .ThenBy(static s => s.Id, StringComparer.Ordinal)
+        )
+        {
+            if (LabelReader.TryRead(service, out PublishedService? published, out string? problem))
+            {
+                publications.Add(
+                    service.Id,
+                    _publications.TryGetValue(service.Id, out ServicePublication? known) && known.Route.Service == published
+                        ? known
+                        : new ServicePublication(new GatewayRoute(published))
+                );
+            }
+            else if (problem is not null)
+            {
+                problems.Add($"service {service.Spec.Annotations.Name} is not published: {problem}");
+            }
+        }
+
+        var routes = new RouteTable<GatewayRoute>(publications.Values.Select(static p => (p.Route.Service, p.Route)));
+        Report([.. problems, .. routes.Conflicts]);
+        _publications = publications;
+        return routes;
+    }
+
+    // Each problem is reported once, until it is solved.
+    private void Report(HashSet<string> problems)
+    {
+        foreach (string problem in problems.Except(_problems))
+        {
+            GatewayLog.ServiceNotPublished(_logger, problem);
+        }
+
+        _problems = problems;
+    }
+
+    private void Observe(IChangeToken token) =>
+        token.RegisterChangeCallback(static changes => ((ChannelWriter<bool>)changes!).TryWrite(true), _changes.Writer);
+}
+
+/// <summary>The configuration of YARP at one time. Immutable.</summary>
+/// <param name="clusters">The published services with their addresses.</param>
+/// <param name="changed">Cancelled when there is a newer configuration.</param>
+internal sealed class GatewayConfig(IReadOnlyList<ClusterConfig> clusters, CancellationToken changed) : IProxyConfig
+{
+    private static readonly RouteConfig[] _routes = [GatewayRoute.CreateCatchAll()];
+
+    public IReadOnlyList<RouteConfig> Routes => _routes;
+
+    public IReadOnlyList<ClusterConfig> Clusters => clusters;
+
+    public IChangeToken ChangeToken { get; } = new CancellationChangeToken(changed);
+}

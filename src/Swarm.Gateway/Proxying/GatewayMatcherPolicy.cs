@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Matching;
+using Swarm.Gateway.Publishing;
+using Yarp.ReverseProxy;
+using Yarp.ReverseProxy.Transforms.Builder;
+
+namespace Swarm.Gateway.Proxying;
+
+/// <summary>Selects the published service for each request that no endpoint of the program handles.</summary>
+/// <param name="gateway">The published services.</param>
+/// <param name="clusters">Finds the addresses of a service.</param>
+/// <param name="transforms">Creates the changes of requests.</param>
+internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxyStateLookup clusters, ITransformBuilder transforms)
+    : MatcherPolicy,
+        IEndpointSelectorPolicy
+{
+    private static readonly Endpoint _ambiguousPath = new(RejectPathAsync, null, "swarm ambiguous path");
+
+    /// <summary>Gets a number that is higher than the numbers of other policies. So only endpoints that match are left.</summary>
+    public override int Order => 1000;
+
+    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(GatewayRoute.IsCatchAll);
+
+    public async Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
+    {
+        for (int i = 0; i < candidates.Count; i++)
+        {
+            if (!candidates.IsValidCandidate(i))
+            {
+                continue;
+            }
+
+            Endpoint template = candidates[i].Endpoint;
+            if (!GatewayRoute.IsCatchAll(template))
+            {
+                // The candidates are in the order of their priority.
+                return;
+            }
+
+            if (!gateway.Loaded.IsCompleted)
+            {
+                await gateway.Loaded.WaitAsync(httpContext.RequestAborted);
+            }
+
+            // The routes have names in Punycode, as the header has. Request.Host would decode it.
+            string host = new HostString(httpContext.Request.Headers.Host.ToString()).Host;
+            candidates.ReplaceEndpoint(i, Select(host, httpContext.Request.Path, template), candidates[i].Values);
+        }
+    }
+
+    private Endpoint? Select(string host, PathString path, Endpoint template)
+    {
+        RouteTable<GatewayRoute> routes = gateway.Routes;
+        if (routes.Find(host, path) is not { } route)
+        {
+            return null;
+        }
+
+        // Servers disagree about paths such as /api/..%2fadmin or //admin. A request passes only if all of them would select the same route.
+        if (RequestTarget.ReadTolerantly(path.Value ?? "") is not { } tolerant || routes.Find(host, new PathString(tolerant)) != route)
+        {
+            return _ambiguousPath;
+        }
+
+        return route.FindRedirect(host) ?? route.GetEndpoint(template, clusters, transforms);
+    }
+
+    private static Task RejectPathAsync(HttpContext context)
+    {
+        context.Response.StatusCode = StatusCodes.Status400BadRequest;
+        context.Response.ContentType = "text/plain";
+        return context.Response.WriteAsync("The path is ambiguous. Remove encoded dots and slashes, backslashes and empty segments.\n");
+    }
+}

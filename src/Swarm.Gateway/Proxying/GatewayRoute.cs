@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Swarm.Core.Internal;
+using Swarm.Gateway.Publishing;
+using Yarp.ReverseProxy;
+using Yarp.ReverseProxy.Configuration;
+using Yarp.ReverseProxy.Model;
+using Yarp.ReverseProxy.Transforms;
+using Yarp.ReverseProxy.Transforms.Builder;
+
+namespace Swarm.Gateway.Proxying;
+
+/// <summary>
+/// The route of a published service. YARP knows only one route for all services. So this class creates the endpoint that YARP would create
+/// for a route of its own. Thread-safe.
+/// </summary>
+internal sealed class GatewayRoute(PublishedService service)
+{
+    /// <summary>The id of the only route that YARP knows.</summary>
+    public const string CatchAllId = "swarm";
+
+    private readonly Lock _lock = new();
+    private (Endpoint Template, Endpoint Endpoint)? _created;
+
+    public PublishedService Service => service;
+
+    /// <summary>Creates the only route that YARP knows. Endpoints of the program have priority, but not its fallback endpoints.</summary>
+    public static RouteConfig CreateCatchAll() =>
+        new()
+        {
+            RouteId = CatchAllId,
+            Match = new RouteMatch { Path = "/{**path}" },
+            Order = 1000,
+        };
+
+    /// <summary>Gets whether an endpoint belongs to the only route that YARP knows.</summary>
+    public static bool IsCatchAll(Endpoint endpoint) => endpoint.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == CatchAllId;
+
+    /// <summary>Gets the endpoint of this service.</summary>
+    /// <param name="template">
+    /// The endpoint of the only route that YARP knows. It can have metadata of the program, for example for authorization.
+    /// </param>
+    /// <param name="clusters">Finds the addresses of the service.</param>
+    /// <param name="transforms">Creates the changes of requests.</param>
+    /// <returns>The endpoint. Null if YARP does not know the service yet.</returns>
+    public Endpoint? GetEndpoint(Endpoint template, IProxyStateLookup clusters, ITransformBuilder transforms)
+    {
+        lock (_lock)
+        {
+            if (_created is { } created && created.Template == template)
+            {
+                return created.Endpoint;
+            }
+
+            if (!clusters.TryGetCluster(ClusterFactory.GetId(service), out ClusterState? cluster))
+            {
+                return null;
+            }
+
+            RouteConfig config = CreateConfig();
+            var model = new RouteModel(config, cluster, transforms.Build(config, cluster.Model.Config));
+
+            // YARP uses the last route in the metadata.
+            var endpoint = new Endpoint(
+                template.RequestDelegate,
+                new EndpointMetadataCollection(template.Metadata.Append(model).Append(service)),
+                config.RouteId
+            );
+            _created = (template, endpoint);
+            return endpoint;
+        }
+    }
+
+    /// <summary>Gets the endpoint that redirects the requests of a host name. Null if the tasks serve this name.</summary>
+    public Endpoint? FindRedirect(string host) =>
+        service.RedirectedHosts.Length > 0
+        && service.RedirectedHosts.Split(',').Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase)
+            ? new Endpoint(RedirectAsync, new EndpointMetadataCollection(service), "swarm redirect")
+            : null;
+
+    private Task RedirectAsync(HttpContext context)
+    {
+        HttpRequest request = context.Request;
+        string port = request.Host.Port is { } number ? $":{number}" : "";
+        context.Response.Redirect(
+            $"{request.Scheme}://{service.GetHosts().First()}{port}{RequestTarget.Get(context, request.Path)}",
+            permanent: true,
+            preserveMethod: true
+        );
+        return Task.CompletedTask;
+    }
+
+    private RouteConfig CreateConfig()
+    {
+        RouteConfig config = new RouteConfig
+        {
+            RouteId = ClusterFactory.GetId(service),
+            ClusterId = ClusterFactory.GetId(service),
+            Match = new RouteMatch { Path = service.Path + "/{**path}" },
+            MaxRequestBodySize = service.MaxBody,
+        }.WithTransformUseOriginalHostHeader();
+        return service.StripsPath && service.Path.Length > 0 ? config.WithTransformPathRemovePrefix(service.Path) : config;
+    }
+}

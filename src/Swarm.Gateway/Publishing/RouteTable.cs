@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Gateway.Publishing;
+
+/// <summary>
+/// Finds the service for a request. ASP.NET Core rebuilds its own tables after each new route. With 1,000 host names, this takes almost a
+/// second. This table is fast to build. Immutable and thread-safe.
+/// </summary>
+internal sealed class RouteTable<T>
+    where T : class
+{
+    private const string AnyHost = "";
+
+    // Host name → routes, the longest path first.
+    private readonly Dictionary<string, List<(PathString Path, T Route, PublishedService Service)>> _hosts = new(
+        StringComparer.OrdinalIgnoreCase
+    );
+
+    private readonly List<string> _conflicts = [];
+
+    /// <summary>Creates a table.</summary>
+    /// <param name="routes">The services with their routes. If two of them have the same host name and path, the first one is used.</param>
+    public RouteTable(IEnumerable<(PublishedService Service, T Route)> routes)
+    {
+        foreach ((PublishedService service, T route) in routes)
+        {
+            foreach (string host in service.Hosts.Split(',').Distinct(StringComparer.Ordinal))
+            {
+                Add(host, service, route);
+            }
+        }
+
+        foreach (var paths in _hosts.Values)
+        {
+            paths.Sort(static (a, b) => b.Path.Value!.Length.CompareTo(a.Path.Value!.Length));
+        }
+    }
+
+    /// <summary>Gets one text for each host name and path that several services have.</summary>
+    public IReadOnlyList<string> Conflicts => _conflicts;
+
+    /// <summary>Finds the route for a request.</summary>
+    /// <param name="host">The host name, without a port.</param>
+    /// <param name="path">The path.</param>
+    /// <returns>The route. Null if no service is published there.</returns>
+    public T? Find(string host, PathString path)
+    {
+        host = host.TrimEnd('.');
+        if (Find(host, path, out T? route))
+        {
+            return route;
+        }
+
+        for (int dot = host.IndexOf('.', StringComparison.Ordinal); dot >= 0; dot = host.IndexOf('.', dot + 1))
+        {
+            if (Find("*" + host[dot..], path, out route))
+            {
+                return route;
+            }
+        }
+
+        return Find(AnyHost, path, out route) ? route : null;
+    }
+
+    private bool Find(string host, PathString path, out T? route)
+    {
+        route = null;
+        if (_hosts.TryGetValue(host, out var paths))
+        {
+            foreach ((PathString prefix, T found, _) in paths)
+            {
+                if (path.StartsWithSegments(prefix, StringComparison.OrdinalIgnoreCase))
+                {
+                    route = found;
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    private void Add(string host, PublishedService service, T route)
+    {
+        if (!_hosts.TryGetValue(host, out var paths))
+        {
+            _hosts.Add(host, paths = []);
+        }
+
+        var path = new PathString(service.Path);
+        int taken = paths.FindIndex(p => p.Path.Value!.Equals(service.Path, StringComparison.OrdinalIgnoreCase));
+        if (taken < 0)
+        {
+            paths.Add((path, route, service));
+        }
+        else
+        {
+            string at = $"{(host.Length > 0 ? host : "all host names")}{(service.Path.Length > 0 ? service.Path : "/")}";
+            _conflicts.Add(
+                $"service {service.Name} is not published at {at}, because the older service {paths[taken].Service.Name} is there. "
+                    + $"Change the labels {GatewayLabels.Host} or {GatewayLabels.Path} of one of them"
+            );
+        }
+    }
+}

@@ -1,0 +1,139 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Frozen;
+using System.Globalization;
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.HttpOverrides;
+using Swarm.Core.Internal;
+using Yarp.ReverseProxy.Transforms;
+using Yarp.ReverseProxy.Transforms.Builder;
+using IPNetwork = System.Net.IPNetwork;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>The headers that describe the client to a task. Clients must not be able to forge them. Thread-safe.</summary>
+internal static class ClientHeaders
+{
+    // Applications take the path, the host or their own proxy from these headers.
+    private static readonly FrozenSet<string> _alwaysRemoved = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "Proxy",
+        "X-Real-IP",
+        "X-Forwarded",
+        "Forwarded-For",
+        "X-Rewrite-URL",
+        "X-Host",
+        "X-Scheme",
+        "X-Url-Scheme",
+        "Front-End-Https"
+    );
+
+    // CDNs name the client in these headers.
+    private static readonly FrozenSet<string> _onlyFromProxies = FrozenSet.Create(
+        StringComparer.OrdinalIgnoreCase,
+        "True-Client-IP",
+        "CF-Connecting-IP",
+        "Fastly-Client-IP",
+        "X-Azure-ClientIP",
+        "X-Client-IP",
+        "Client-IP",
+        "X-Cluster-Client-IP",
+        "CF-Connecting-IPv6",
+        "CloudFront-Viewer-Address",
+        "Fly-Client-IP",
+        "X-AppEngine-User-IP",
+        "X-Envoy-External-Address",
+        "X-Originating-IP",
+        "X-Remote-IP",
+        "X-Remote-Addr",
+        "Proxy-Client-IP",
+        "WL-Proxy-Client-IP"
+    );
+
+    private static readonly object _fromTrustedProxy = new();
+
+    /// <summary>Gives the requests of trusted proxies the address and the scheme of their clients.</summary>
+    public static void UseTrustedProxies(IApplicationBuilder app, IList<IPNetwork> proxies)
+    {
+        // With empty lists, ASP.NET Core would trust everybody.
+        if (proxies.Count == 0)
+        {
+            return;
+        }
+
+        var options = new ForwardedHeadersOptions
+        {
+            ForwardedHeaders = ForwardedHeaders.XForwardedFor | ForwardedHeaders.XForwardedProto,
+            ForwardLimit = null,
+        };
+        options.KnownProxies.Clear();
+        options.KnownIPNetworks.Clear();
+        foreach (IPNetwork proxy in proxies)
+        {
+            options.KnownIPNetworks.Add(proxy);
+        }
+
+        app.Use(
+            (context, next) =>
+            {
+                if (context.Connection.RemoteIpAddress is { } peer && proxies.Any(proxy => proxy.Contains(peer)))
+                {
+                    context.Items[_fromTrustedProxy] = true;
+                }
+
+                return next(context);
+            }
+        );
+        app.UseForwardedHeaders(options);
+    }
+
+    /// <summary>Removes the headers that the client has sent about itself.</summary>
+    public static Task RemoveForgedAsync(HttpContext context, RequestDelegate next)
+    {
+        foreach (string name in context.Request.Headers.Keys.ToArray())
+        {
+            // Servers with the conventions of CGI read all characters except letters and digits as the same one.
+            string usual = name.All(IsUsual) ? name : string.Concat(name.Select(static c => IsUsual(c) ? c : '-'));
+            bool isAlwaysRemoved =
+                usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
+                || usual.StartsWith("X-Original-", StringComparison.OrdinalIgnoreCase)
+                || _alwaysRemoved.Contains(usual);
+            if (isAlwaysRemoved || (_onlyFromProxies.Contains(usual) && !(usual == name && context.Items.ContainsKey(_fromTrustedProxy))))
+            {
+                context.Request.Headers.Remove(name);
+            }
+        }
+
+        return next(context);
+    }
+
+    /// <summary>Adds the headers to the requests of a route.</summary>
+    public static void AddTo(TransformBuilderContext route) =>
+        route
+            .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
+            .AddXForwardedFor()
+            .AddXForwardedHost()
+            .AddXForwardedProto()
+            .AddXForwardedFor("X-Real-IP")
+            .AddRequestTransform(AddPortAndPrefixAsync);
+
+    /// <summary>Gets the address of the client, without the form that a socket for IPv6 gives to IPv4 addresses.</summary>
+    public static IPAddress? GetAddress(HttpContext context) =>
+        context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4() : context.Connection.RemoteIpAddress;
+
+    private static bool IsUsual(char c) => char.IsAsciiLetterOrDigit(c) || c == '-';
+
+    private static ValueTask AddPortAndPrefixAsync(RequestTransformContext transform)
+    {
+        HttpRequest request = transform.HttpContext.Request;
+        int port = request.Host.Port ?? (request.IsHttps ? 443 : 80);
+        transform.ProxyRequest.Headers.TryAddWithoutValidation("X-Forwarded-Port", port.ToString(CultureInfo.InvariantCulture));
+        if (transform.HttpContext.GetEndpoint()?.Metadata.GetMetadata<PublishedService>() is { StripsPath: true, Path.Length: > 0 } service)
+        {
+            transform.ProxyRequest.Headers.TryAddWithoutValidation("X-Forwarded-Prefix", new PathString(service.Path).ToUriComponent());
+        }
+
+        return ValueTask.CompletedTask;
+    }
+}

@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Net.Security;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>A host name, as the gateway serves it.</summary>
+/// <param name="Source">The origin of its certificate.</param>
+/// <param name="Pem">The certificate and its key, as received.</param>
+/// <param name="Certificate">The certificate for TLS. Null if there is none.</param>
+internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate);
+
+/// <summary>
+/// Follows the certificates of the cluster, and keeps them only in memory. It never judges them by the clock of this node. Thread-safe.
+/// </summary>
+internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider time, ILogger logger)
+{
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Dictionary<string, ServedHost> _hosts = [];
+    private volatile string _thumbprint = "";
+
+    /// <summary>Completes when the gateway knows which host names have a certificate.</summary>
+    public Task Loaded => _loaded.Task;
+
+    /// <summary>Gets the thumbprint of the cluster's account. Empty if there is no account.</summary>
+    public string Thumbprint => _thumbprint;
+
+    /// <summary>Finds a host name, or else the nearest name with <c>*</c>, as the routes do.</summary>
+    /// <param name="host">The name. .NET has decoded its Punycode.</param>
+    public ServedHost? Find(string host)
+    {
+        host = host.TrimEnd('.');
+        try
+        {
+            host = Ascii.IsValid(host) ? host : new IdnMapping().GetAscii(host);
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+
+        Dictionary<string, ServedHost> hosts = _hosts;
+        int dot = host.IndexOf('.', StringComparison.Ordinal);
+        if (hosts.TryGetValue(host, out ServedHost? found))
+        {
+            // In a certificate, * stands for exactly one part of a name.
+            return found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0
+                ? found with
+                {
+                    Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate,
+                }
+                : found;
+        }
+
+        // A deeper name gets the certificate, too. Clients can reject it, but they do not reach the service without encryption.
+        for (; dot >= 0 && found is null; dot = host.IndexOf('.', dot + 1))
+        {
+            found = hosts.GetValueOrDefault("*" + host[dot..]);
+        }
+
+        return found;
+    }
+
+    /// <summary>Follows the certificates. Completes after <paramref name="stop"/>.</summary>
+    public async Task RunAsync(CancellationToken stop)
+    {
+        var delay = new GrowingDelay(time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
+        string reported = "";
+        while (!stop.IsCancellationRequested)
+        {
+            bool hasResponded = false;
+            try
+            {
+                using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(managers).Follow(
+                    new(),
+                    cancellationToken: stop
+                );
+                var next = new Dictionary<string, ServedHost>(StringComparer.OrdinalIgnoreCase);
+                await foreach (HostChanges changes in call.ResponseStream.ReadAllAsync(stop))
+                {
+                    (hasResponded, reported) = (true, "");
+                    Apply(changes, next);
+                }
+            }
+            catch (Exception e)
+            {
+                string reason = e is RpcException rpc ? rpc.Status.Detail : e.Message;
+                if (e is RpcException { StatusCode: StatusCode.Unimplemented })
+                {
+                    reason = "a manager does not support HTTPS. Upgrade all managers";
+                    _loaded.TrySetResult();
+                }
+
+                // Each change of the leader ends the call. That is a problem only if the next call fails, too.
+                // A node that is in no cluster yet rejects the call itself. That is no problem of the gateway.
+                bool isIdle = e is SwarmException { Code: SwarmErrorCode.Unavailable };
+                if (!hasResponded && !isIdle && reason != reported && !stop.IsCancellationRequested)
+                {
+                    GatewayLog.CertificatesNotUpdated(logger, reported = reason);
+                }
+            }
+
+            await Task.Delay(delay.Next(), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private void Apply(HostChanges changes, Dictionary<string, ServedHost> next)
+    {
+        foreach (string host in changes.Removed)
+        {
+            next.Remove(host);
+        }
+
+        foreach (GatewayHost host in changes.Changed)
+        {
+            ServedHost? known = _hosts.GetValueOrDefault(host.Host);
+            next[host.Host] = new ServedHost(
+                host.Source,
+                host.Pem,
+                host.Pem.IsEmpty ? null
+                    : host.Pem == known?.Pem ? known.Certificate
+                    : Load(host) ?? known?.Certificate
+            );
+        }
+
+        if (changes.IsComplete)
+        {
+            _hosts = new Dictionary<string, ServedHost>(next, StringComparer.OrdinalIgnoreCase);
+            _thumbprint = changes.AccountThumbprint;
+            _loaded.TrySetResult();
+        }
+    }
+
+    // Open connections still use the previous certificate. So the garbage collector releases it.
+    private SslStreamCertificateContext? Load(GatewayHost host)
+    {
+        try
+        {
+            string pem = host.Pem.ToStringUtf8();
+            var certificate = X509Certificate2.CreateFromPem(pem, pem);
+            var chain = new X509Certificate2Collection();
+            chain.ImportFromPem(pem);
+
+            // TLS of Windows cannot use a key that was imported from PEM.
+            return SslStreamCertificateContext.Create(
+                OperatingSystem.IsWindows()
+                    ? X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null)
+                    : certificate,
+                chain,
+                offline: true
+            );
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
+        {
+            GatewayLog.CertificateNotUsable(logger, host.Host, e.Message);
+            return null;
+        }
+    }
+}

@@ -1,0 +1,280 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Swarm.Api.Ext;
+using Swarm.Core.Internal;
+using Swarm.Gateway.Publishing;
+using Yarp.ReverseProxy.Forwarder;
+using Yarp.ReverseProxy.Model;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>
+/// Decides when a request goes to a task. It counts the requests for automatic scaling, and holds them while a service starts from zero
+/// replicas. If a task accepts no connection, the request goes to another task. Thread-safe.
+/// </summary>
+internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
+{
+    /// <summary>The maximum time for which a request waits for a task.</summary>
+    public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
+
+    private const int MaxWaiting = 10_000;
+    private const int MaxFailedTasks = 3;
+
+    private const string Page = """
+        <!doctype html>
+        <html lang="en">
+        <meta charset="utf-8"><meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">
+        <meta http-equiv="refresh" content="5"><title>Not available</title>
+        <body style="font-family: system-ui, sans-serif; text-align: center; margin: 20vh 1em">
+        <h1>This site is not available at the moment</h1>
+        <p>This page tries again every few seconds.</p>
+
+        """;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, Clients> _clients = new(StringComparer.Ordinal);
+    private Dictionary<string, ScaledService> _scaled = [];
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile Action? _onClientWaiting;
+
+    /// <summary>Responds that no task runs.</summary>
+    public static Task WritePageAsync(HttpContext context)
+    {
+        HttpResponse response = context.Response;
+        (response.StatusCode, response.ContentType) = (StatusCodes.Status503ServiceUnavailable, "text/html; charset=utf-8");
+        (response.Headers.RetryAfter, response.Headers.CacheControl) = ("5", "no-store");
+        return response.WriteAsync(Page);
+    }
+
+    public void WatchClients(Action onClientWaiting) => _onClientWaiting = onClientWaiting;
+
+    public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
+        IReadOnlyList<ScaledService> services,
+        CancellationToken cancellationToken
+    )
+    {
+        var traffic = new Dictionary<string, ServiceTraffic>(StringComparer.Ordinal);
+        lock (_lock)
+        {
+            bool hasChanged = services.Count != _scaled.Count || services.Any(s => !s.Equals(_scaled.GetValueOrDefault(s.ServiceId)));
+            _scaled = services.ToDictionary(static s => s.ServiceId, StringComparer.Ordinal);
+            foreach ((string id, Clients clients) in _clients)
+            {
+                if (_scaled.ContainsKey(id))
+                {
+                    ulong open = (ulong)(clients.Open - clients.CountedByNodes);
+                    traffic[id] = new ServiceTraffic
+                    {
+                        OpenConnections = open,
+                        WasUsed = clients.WasUsed,
+                        IsClientWaiting = clients.HasWaited,
+                    };
+                }
+
+                (clients.WasUsed, clients.HasWaited) = (clients.Open > 0, clients.Waiting > 0);
+                RemoveIfUnused(id, clients);
+            }
+
+            if (hasChanged)
+            {
+                Notify();
+            }
+        }
+
+        return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(traffic);
+    }
+
+    /// <summary>Lets the waiting requests check their services again.</summary>
+    public void Notify() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    /// <summary>Processes a request in the pipeline of YARP, before a task is selected.</summary>
+    public async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        string id = context.GetEndpoint()!.Metadata.GetRequiredMetadata<PublishedService>().Id;
+        Clients? clients;
+
+        // A request counts before it reads the settings. So a measurement that closes the service includes it, or the request waits.
+        lock (_lock)
+        {
+            if (!_clients.TryGetValue(id, out clients))
+            {
+                _clients.Add(id, clients = new Clients());
+            }
+
+            (clients.Open, clients.WasUsed) = (clients.Open + 1, true);
+        }
+
+        try
+        {
+            if (!await TryForwardAsync(context, next, id, clients))
+            {
+                await WritePageAsync(context);
+            }
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                clients.Open--;
+                RemoveIfUnused(id, clients);
+            }
+        }
+    }
+
+    private static bool IsSafeToRepeat(HttpContext context) =>
+        (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method))
+        && context.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody != true;
+
+    private async Task<bool> TryForwardAsync(HttpContext context, RequestDelegate next, string id, Clients clients)
+    {
+        IReverseProxyFeature proxy = context.GetReverseProxyFeature();
+        long start = time.GetTimestamp();
+        List<DestinationState>? failed = null;
+        GrowingDelay? delay = null;
+        while (time.GetElapsedTime(start) < MaxWait && !context.RequestAborted.IsCancellationRequested)
+        {
+            Task changed = Volatile.Read(ref _changed).Task;
+            ScaledService? scaled;
+            bool isStarting;
+            lock (_lock)
+            {
+                scaled = _scaled.GetValueOrDefault(id);
+                isStarting = clients.LastWait is { } last && time.GetElapsedTime(last) < MaxWait;
+            }
+
+            IReadOnlyList<DestinationState> tasks = scaled is { IsClosed: true }
+                ? []
+                : proxy.Route.Cluster!.DestinationsState.AvailableDestinations;
+            if (tasks.Count == 0)
+            {
+                if (
+                    scaled is not { ScalesToZero: true }
+                    || !await TryWaitAsync(clients, changed, MaxWait - time.GetElapsedTime(start), context)
+                )
+                {
+                    return false;
+                }
+
+                continue;
+            }
+
+            proxy.AvailableDestinations = failed is null ? tasks : [.. tasks.Except(failed)];
+            if (proxy.AvailableDestinations.Count == 0 || failed?.Count == MaxFailedTasks)
+            {
+                if (!isStarting)
+                {
+                    return false;
+                }
+
+                // Without a health check, a task is RUNNING before it listens.
+                (failed, delay) = (null, delay ?? new GrowingDelay(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1)));
+                await Task.Delay(delay.Next(), time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                continue;
+            }
+
+            await ForwardAsync(
+                context,
+                next,
+                clients,
+                proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true
+            );
+
+            // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
+            if (
+                context.Response.HasStarted
+                || context.GetForwarderErrorFeature() is not { } error
+                || proxy.ProxiedDestination is not { } used
+                || !(
+                    ConnectionFailurePolicy.IsConnectionFailure(error)
+                    || (isStarting && error.Error == ForwarderError.Request && IsSafeToRepeat(context))
+                )
+            )
+            {
+                return true;
+            }
+
+            (failed ??= []).Add(used);
+            context.Features.Set<IForwarderErrorFeature>(null);
+            context.Response.Clear();
+        }
+
+        return false;
+    }
+
+    private async Task ForwardAsync(HttpContext context, RequestDelegate next, Clients clients, bool isCountedByNodes)
+    {
+        int count = isCountedByNodes ? 1 : 0;
+        lock (_lock)
+        {
+            clients.CountedByNodes += count;
+        }
+
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                clients.CountedByNodes -= count;
+            }
+        }
+    }
+
+    private async Task<bool> TryWaitAsync(Clients clients, Task changed, TimeSpan limit, HttpContext context)
+    {
+        bool isFirst;
+        lock (_lock)
+        {
+            if (clients.Waiting >= MaxWaiting || limit <= TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            isFirst = !clients.HasWaited;
+            (clients.Waiting, clients.HasWaited) = (clients.Waiting + 1, true);
+        }
+
+        Task waiting = changed.WaitAsync(limit, time, context.RequestAborted);
+        if (isFirst)
+        {
+            _onClientWaiting?.Invoke();
+        }
+
+        await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_lock)
+        {
+            (clients.Waiting, clients.LastWait) = (clients.Waiting - 1, time.GetTimestamp());
+        }
+
+        return waiting.IsCompletedSuccessfully;
+    }
+
+    // Call this method under the lock.
+    private void RemoveIfUnused(string id, Clients clients)
+    {
+        if (clients.Open == 0 && !_scaled.ContainsKey(id))
+        {
+            _clients.Remove(id);
+        }
+    }
+
+    /// <summary>The requests of one service. The two flags are true if it happened since the previous measurement.</summary>
+    private sealed class Clients
+    {
+        public int Open { get; set; }
+
+        /// <summary>The open requests that pass through a balancer now. Its node reports their connections.</summary>
+        public int CountedByNodes { get; set; }
+
+        public int Waiting { get; set; }
+
+        public bool WasUsed { get; set; }
+
+        public bool HasWaited { get; set; }
+
+        public long? LastWait { get; set; }
+    }
+}

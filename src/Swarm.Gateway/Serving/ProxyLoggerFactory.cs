@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>
+/// Shortens what YARP logs about a failed request. Strangers cause such errors, and each has a stack trace of several kilobytes. Thread-safe.
+/// </summary>
+internal sealed class ProxyLoggerFactory(ILoggerFactory inner) : ILoggerFactory
+{
+    private const string ForwarderCategory = "Yarp.ReverseProxy.Forwarder.HttpForwarder";
+
+    public ILogger CreateLogger(string categoryName) =>
+        categoryName == ForwarderCategory ? new ForwarderLogger(inner.CreateLogger(categoryName)) : inner.CreateLogger(categoryName);
+
+    public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
+
+    public void Dispose()
+    {
+        // The inner factory belongs to the host program.
+    }
+
+    private sealed class ForwarderLogger(ILogger inner) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => inner.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(logLevel);
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        )
+        {
+            if (exception is null || IsWrongRequest(exception))
+            {
+                inner.Log(exception is null ? logLevel : LogLevel.Debug, eventId, state, exception, formatter);
+                return;
+            }
+
+            string reason = exception.GetBaseException().Message;
+            inner.Log(logLevel, eventId, state, null, (values, _) => $"{formatter(values, null)} {reason}");
+        }
+
+        private static bool IsWrongRequest(Exception? error) =>
+            error switch
+            {
+                null => false,
+                BadHttpRequestException => true,
+                AggregateException several => several.InnerExceptions.Any(IsWrongRequest),
+                _ => IsWrongRequest(error.InnerException),
+            };
+    }
+}

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
+using System.Text;
+using Swarm.Gateway.Publishing;
+using Yarp.ReverseProxy.Forwarder;
+
+namespace Swarm.Gateway.Serving;
+
+/// <summary>Creates the HTTP clients that connect a gateway to the tasks. Each service has its own client. Thread-safe.</summary>
+internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClientFactory
+{
+    private const int MaxResponseHeadersKiB = 1024;
+    private const int KeepAliveSeconds = 30;
+
+    // After this time, the request goes to another task.
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
+
+    // For automatic scaling, balancers count an idle connection of the gateway as a client.
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
+
+    // A balancer selects a task only for a new connection. Requests in progress continue after this time.
+    private static readonly TimeSpan BalancedLifetime = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>Lets the kernel find out whether the other machine still exists. Without a timeout, a silent stream would never end.</summary>
+    public static void UseKeepAlive(Socket socket)
+    {
+        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
+        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
+    }
+
+    // YARP does not compare the metadata.
+    protected override bool CanReuseOldClient(ForwarderHttpClientContext context) =>
+        base.CanReuseOldClient(context) && NeedsNewConnections(context.OldMetadata) == NeedsNewConnections(context.NewMetadata);
+
+    protected override void ConfigureHandler(ForwarderHttpClientContext context, SocketsHttpHandler handler)
+    {
+        base.ConfigureHandler(context, handler);
+        handler.ConnectTimeout = ConnectTimeout;
+        handler.ConnectCallback = ConnectAsync;
+
+#pragma warning disable CA2262 // The value is in KiB.
+        handler.MaxResponseHeadersLength = MaxResponseHeadersKiB;
+#pragma warning restore CA2262
+        handler.PlaintextStreamFilter = (connection, _) =>
+            ValueTask.FromResult(
+                connection.NegotiatedHttpVersion.Major == 1 ? new TaskStream(connection.PlaintextStream, time) : connection.PlaintextStream
+            );
+        handler.PooledConnectionIdleTimeout = IdleTimeout;
+        handler.PooledConnectionLifetime = NeedsNewConnections(context.NewMetadata) ? BalancedLifetime : Timeout.InfiniteTimeSpan;
+        handler.RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
+        handler.ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
+    }
+
+    private static bool NeedsNewConnections(IReadOnlyDictionary<string, string>? metadata) =>
+        metadata?.ContainsKey(ClusterFactory.NeedsNewConnections) == true;
+
+    private static async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            UseKeepAlive(socket);
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Gateway;
+
+/// <summary>Options for a gateway. Do not change them after the start of the host. <see cref="GatewayLabels"/> has the settings of each service.</summary>
+public sealed class SwarmGatewayOptions
+{
+    private const int MinHeaderSize = 1024;
+    private const int LargestHeaderSize = 1024 * 1024;
+
+    /// <summary>Gets or sets the address for HTTP. Default: port 80 of all addresses.</summary>
+    public IPEndPoint Http { get; set; } = new(IPAddress.IPv6Any, 80);
+
+    /// <summary>Gets or sets the address for HTTPS. Default: port 443 of all addresses.</summary>
+    public IPEndPoint Https { get; set; } = new(IPAddress.IPv6Any, 443);
+
+    /// <summary>
+    /// Gets the addresses of the load balancers and CDNs in front of the gateway. Their headers <c>X-Forwarded-For</c> and
+    /// <c>X-Forwarded-Proto</c> name the client and its protocol. Default: none.
+    /// </summary>
+    public IList<IPNetwork> TrustedProxies { get; } = [];
+
+    /// <summary>Gets or sets whether the gateway logs each request, with the category <c>Swarm.Yarp.Access</c>. Default: false.</summary>
+    public bool AccessLog { get; set; }
+
+    /// <summary>
+    /// Gets or sets the maximum number of connections of clients, and of requests in progress. If there are more, the gateway ends the oldest
+    /// one of the address that has the most.
+    /// </summary>
+    /// <value>Default: 20,000. At least 1. The gateway uses at most a quarter of the number of files that the process may open.</value>
+    public int MaxConnections { get; set; } = 20_000;
+
+    /// <summary>Gets or sets the maximum size in bytes of the path with its query, and also of all headers of a request.</summary>
+    /// <value>Default: 65,536. From 1,024 to 1,048,576.</value>
+    public int MaxHeaderSize { get; set; } = 64 * 1024;
+
+    /// <summary>
+    /// Gets or sets how long a connection without a request stays open. It must be longer than the same timeout of a load balancer in front of
+    /// the gateway.
+    /// </summary>
+    /// <value>Default: 5 min. From 1 s to 1 day.</value>
+    public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromMinutes(5);
+
+    internal int PossibleConnections => Math.Min(MaxConnections, OpenFiles.ForGateway);
+
+    internal void Validate()
+    {
+        LabelValues.Require(
+            MaxConnections >= 1,
+            $"--gateway-max-connections must be at least 1 (in C#: SwarmGatewayOptions.{nameof(MaxConnections)})"
+        );
+        LabelValues.Require(
+            MaxHeaderSize is >= MinHeaderSize and <= LargestHeaderSize,
+            $"--gateway-max-header-size must be from 1KiB to 1MiB (in C#: SwarmGatewayOptions.{nameof(MaxHeaderSize)})"
+        );
+        LabelValues.Require(
+            IdleTimeout >= TimeSpan.FromSeconds(1) && IdleTimeout <= TimeSpan.FromDays(1),
+            $"--gateway-idle-timeout must be from 1s to 24h (in C#: SwarmGatewayOptions.{nameof(IdleTimeout)})"
+        );
+    }
+}

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.Logging;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Gateway;
+using Swarm.Gateway.Serving;
+using Swarm.ServiceDiscovery;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds a gateway with HTTPS to a node.</summary>
+public static class SwarmGatewayServiceCollectionExtensions
+{
+    /// <summary>
+    /// Publishes all services that have <see cref="GatewayLabels"/>, with the certificates of the cluster. The gateway has its own web server.
+    /// The program must also call <c>AddSwarmNode</c>. A worker needs the label <c>swarm.gateway=true</c>.
+    /// </summary>
+    /// <param name="services">The services of the program.</param>
+    /// <param name="configure">Sets the options. Default: the ports 80 and 443 of all addresses.</param>
+    /// <returns>The services.</returns>
+    /// <remarks>The start of the host throws a <see cref="SwarmException"/> if an address is in use. Only the first call has an effect.</remarks>
+    /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
+    public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        var options = new SwarmGatewayOptions();
+        configure?.Invoke(options);
+        options.Validate();
+        if (services.All(static s => s.ServiceType != typeof(GatewayTraffic)))
+        {
+            services.AddSingleton(static s => new GatewayTraffic(s.GetService<TimeProvider>() ?? TimeProvider.System));
+            services.AddSingleton<ITrafficSource>(static s => s.GetRequiredService<GatewayTraffic>());
+            services.AddHostedService(s => new GatewayServer(
+                options,
+                s.GetService<SwarmClient>()
+                    ?? throw new SwarmException(
+                        SwarmErrorCode.InvalidArgument,
+                        "a gateway must run in a node of the cluster. Also call AddSwarmNode"
+                    ),
+                s.GetService<ISwarmEndpoints>(),
+                s.GetRequiredService<GatewayTraffic>(),
+                s.GetService<TimeProvider>() ?? TimeProvider.System,
+                s.GetRequiredService<ILoggerFactory>(),
+                s.GetService<IMeterFactory>()
+            ));
+        }
+
+        return services;
+    }
+}

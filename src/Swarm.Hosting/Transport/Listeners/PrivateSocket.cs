@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Win32.SafeHandles;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Hosting.Internal;
+
+/// <summary>Creates the file of a control socket with its permissions.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public static class PrivateSocket
+{
+    /// <summary>
+    /// Creates and binds the socket. Only its owner can open it. Nobody can connect before the permissions are set, because the socket does
+    /// not listen yet.
+    /// </summary>
+    public static Socket Bind(EndPoint endPoint)
+    {
+        string path = ((UnixDomainSocketEndPoint)endPoint).ToString()!;
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            const UnixFileMode ownerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+            if (OperatingSystem.IsLinux())
+            {
+                // Linux creates the file with the permissions of the socket. Another user could replace the file before a later change.
+                using var handle = new SafeFileHandle(socket.Handle, ownsHandle: false);
+                File.SetUnixFileMode(handle, ownerOnly);
+            }
+
+            socket.Bind(endPoint);
+            if (!OperatingSystem.IsWindows() && !OperatingSystem.IsLinux())
+            {
+                File.SetUnixFileMode(path, ownerOnly);
+            }
+
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+}

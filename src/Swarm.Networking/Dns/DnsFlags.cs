@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.ComponentModel;
+using Swarm.Networking.Dns;
+
+namespace Swarm.Networking.Internal;
+
+/// <summary>The flags in the header of a DNS message (RFC 1035 §4.1.1, RFC 4035 §3).</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+[Flags]
+public enum DnsFlags : ushort
+{
+    /// <summary>No flags: a query that does not request recursion.</summary>
+    None = 0,
+
+    /// <summary>The sender accepts records whose signatures were not checked (CD).</summary>
+    CheckingDisabled = 0x0010,
+
+    /// <summary>The sender checked the signatures (AD).</summary>
+    AuthenticData = 0x0020,
+
+    /// <summary>The server can ask other servers (RA).</summary>
+    RecursionAvailable = 0x0080,
+
+    /// <summary>The client requests that the server asks other servers if necessary (RD).</summary>
+    RecursionDesired = 0x0100,
+
+    /// <summary>The response was too long and is incomplete. Repeat the query over TCP (TC).</summary>
+    Truncated = 0x0200,
+
+    /// <summary>The server is responsible for the name (AA).</summary>
+    Authoritative = 0x0400,
+
+    /// <summary>The message is a response, not a query (QR).</summary>
+    Response = 0x8000,
+}

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Net;
+
+namespace Swarm.Networking.Internal;
+
+/// <summary>The records of one section of a message, for <c>foreach</c>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public ref struct DnsRecords
+{
+    private readonly ReadOnlySpan<byte> _message;
+    private int _next;
+    private int _remaining;
+    private DnsRecord _current;
+
+    /// <summary>Creates a reader for the records that begin at an offset of a message.</summary>
+    public DnsRecords(ReadOnlySpan<byte> message, int start, int count)
+    {
+        _message = message;
+        (_next, _remaining) = (start, count);
+    }
+
+    /// <summary>Gets the current record.</summary>
+    public readonly DnsRecord Current => _current;
+
+    /// <summary>The number of remaining records.</summary>
+    public readonly int Count => _remaining;
+
+    /// <summary>Moves to the next record.</summary>
+    /// <returns>False if there are no more records.</returns>
+    public bool MoveNext()
+    {
+        if (_remaining == 0 || !DnsRecord.TryRead(_message, ref _next, out _current))
+        {
+            return false;
+        }
+
+        _remaining--;
+        return true;
+    }
+
+    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
+    public readonly DnsRecords GetEnumerator() => this;
+}

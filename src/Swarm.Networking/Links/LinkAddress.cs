@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Net;
+using System.Net.NetworkInformation;
+using Swarm.Networking.Links;
+
+namespace Swarm.Networking.Internal;
+
+/// <summary>An IP address of a link.</summary>
+/// <param name="Link">The index of the link.</param>
+/// <param name="Address">The address.</param>
+/// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct LinkAddress(int Link, IPAddress Address, int PrefixLength);

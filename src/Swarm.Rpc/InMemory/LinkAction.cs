@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>Specifies what happens to a transmission on an <see cref="InMemoryNetwork"/>.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public enum LinkAction
+{
+    /// <summary>The transmission arrives.</summary>
+    Deliver,
+
+    /// <summary>
+    /// The transmission is lost. As on a real stream, all later transmissions in the same direction of the connection are lost too. After
+    /// 20 s, the connection breaks on both sides.
+    /// </summary>
+    Drop,
+
+    /// <summary>The connection breaks on both sides. Open calls fail with Unavailable.</summary>
+    Reset,
+}

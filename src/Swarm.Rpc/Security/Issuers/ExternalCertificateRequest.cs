@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Rpc.Internal;
+
+/// <summary>A request to an <see cref="IExternalAuthority"/>.</summary>
+/// <param name="RequestPem">The certificate request. Its public key is used.</param>
+/// <param name="Subject">The subject of the new certificate. Null: the subject of the certificate request.</param>
+/// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
+/// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record ExternalCertificateRequest(
+    ByteString RequestPem,
+    CertificateSubject? Subject,
+    IReadOnlyList<string> ServerNames,
+    bool IsAuthority = false
+)
+{
+    /// <summary>Creates the request for the certificate of a node.</summary>
+    public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
+    {
+        var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId);
+        return new ExternalCertificateRequest(requestPem, subject, subject.ServerNames);
+    }
+}

@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Swarm.Api;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>
+/// The input, the output and the end of one program. One thread waits for all of them, so callers never block. It reads output only for a
+/// waiting caller, so nothing is buffered here. Thread-safe.
+/// </summary>
+internal sealed class ExecStreams
+{
+    private const int MaxReadBytes = 32 * 1024;
+
+    // A pipe that is ready for writing accepts at least this number of bytes without blocking (PIPE_BUF).
+    private const int MaxWriteBytes = 4096;
+
+    // The kernel can deliver the last output of a terminal a little after the end of the program.
+    private const int LastOutputMilliseconds = 100;
+
+    private const int FirstOutput = 3;
+    private const int SignalBase = 128;
+
+    private readonly Lock _lock = new();
+    private readonly int _pid;
+    private readonly SafeFileHandle _process;
+    private readonly List<(SafeFileHandle File, LogStream Stream)> _outputs;
+    private readonly SafeFileHandle _wakeRead;
+    private readonly SafeFileHandle _wakeWrite;
+    private readonly TaskCompletionSource<int> _exit = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private SafeFileHandle? _input;
+    private TaskCompletionSource<ExecChunk?>? _reader;
+    private (ReadOnlyMemory<byte> Data, TaskCompletionSource Done)? _writer;
+    private bool _closed;
+
+    /// <summary>Starts to wait for the program.</summary>
+    /// <param name="pid">The process id of the program. It is a child of this process.</param>
+    /// <param name="process">The process descriptor of the program.</param>
+    /// <param name="input">The end for its input.</param>
+    /// <param name="outputs">The ends for its output. A terminal has the same handle as the input.</param>
+    public ExecStreams(
+        int pid,
+        SafeFileHandle process,
+        SafeFileHandle input,
+        IReadOnlyList<(SafeFileHandle File, LogStream Stream)> outputs
+    )
+    {
+        (_pid, _process, _input, _outputs) = (pid, process, input, [.. outputs]);
+        (_wakeRead, _wakeWrite) = ProcessWatcher.Pipe();
+        new Thread(Loop) { IsBackground = true, Name = "swarm-exec" }.Start();
+    }
+
+    /// <summary>Completes with the exit code when the program has ended.</summary>
+    public Task<int> Exit => _exit.Task;
+
+    /// <summary>Reads the next output. Returns null after the end.</summary>
+    public async Task<ExecChunk?> ReadAsync(CancellationToken cancellationToken)
+    {
+        var reader = new TaskCompletionSource<ExecChunk?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_lock)
+        {
+            if (_closed || _outputs.Count == 0)
+            {
+                return null;
+            }
+
+            _reader = reader;
+        }
+
+        Wake();
+        using (cancellationToken.Register(() => Cancel(reader, cancellationToken)))
+        {
+            return await reader.Task;
+        }
+    }
+
+    /// <summary>Writes to the input. Completes when the bytes are written, or when the program no longer reads.</summary>
+    public async Task WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_lock)
+        {
+            if (_closed || _input is null || _exit.Task.IsCompleted || data.IsEmpty)
+            {
+                return;
+            }
+
+            _writer = (data, done);
+        }
+
+        Wake();
+        using (cancellationToken.Register(() => Cancel(done, cancellationToken)))
+        {
+            await done.Task;
+        }
+    }
+
+    /// <summary>Closes the input of a program without a terminal.</summary>
+    public void CloseInput()
+    {
+        lock (_lock)
+        {
+            EndInput();
+        }
+    }
+
+    /// <summary>Changes the size of the terminal.</summary>
+    public void Resize(ushort rows, ushort columns)
+    {
+        lock (_lock)
+        {
+            if (!_closed && _input is not null)
+            {
+                _ = LibC.SetTerminalSize(_input, rows, columns);
+            }
+        }
+    }
+
+    /// <summary>Closes the input and output. The thread continues until the program has ended.</summary>
+    public void Close()
+    {
+        lock (_lock)
+        {
+            _closed = true;
+        }
+
+        Wake();
+    }
+
+    private void Cancel(TaskCompletionSource<ExecChunk?> reader, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            // If the thread has already read something for this caller, the output must not get lost.
+            if (_reader == reader)
+            {
+                _reader = null;
+                reader.TrySetCanceled(cancellationToken);
+            }
+        }
+    }
+
+    private void Cancel(TaskCompletionSource done, CancellationToken cancellationToken)
+    {
+        lock (_lock)
+        {
+            if (_writer?.Done == done)
+            {
+                _writer = null;
+                done.TrySetCanceled(cancellationToken);
+            }
+        }
+    }
+
+    private void Wake() => _ = LibC.Write(_wakeWrite, [1]);
+
+    private void Loop()
+    {
+        byte[] buffer = new byte[MaxReadBytes];
+        while (Step(buffer))
+        {
+            // Each step waits for the next event.
+        }
+
+        _process.Dispose();
+        _wakeRead.Dispose();
+        _wakeWrite.Dispose();
+    }
+
+    // Returns false when the program has ended and its streams are closed.
+    private bool Step(byte[] buffer)
+    {
+        LibC.PollFd[] descriptors;
+        int timeout;
+        lock (_lock)
+        {
+            if (_closed)
+            {
+                CloseAll();
+                if (_exit.Task.IsCompleted)
+                {
+                    return false;
+                }
+            }
+
+            // The kernel ignores negative numbers.
+            descriptors = new LibC.PollFd[FirstOutput + _outputs.Count];
+            descriptors[0] = new LibC.PollFd { Fd = Number(_wakeRead), Events = Linux.POLLIN };
+            descriptors[1] = new LibC.PollFd { Fd = _exit.Task.IsCompleted ? -1 : Number(_process), Events = Linux.POLLIN };
+            descriptors[2] = new LibC.PollFd { Fd = _writer is null || _input is null ? -1 : Number(_input), Events = Linux.POLLOUT };
+            for (int i = 0; i < _outputs.Count; i++)
+            {
+                descriptors[FirstOutput + i] = new LibC.PollFd
+                {
+                    Fd = _reader is null ? -1 : Number(_outputs[i].File),
+                    Events = Linux.POLLIN,
+                };
+            }
+
+            timeout = _exit.Task.IsCompleted && _reader is not null ? LastOutputMilliseconds : -1;
+        }
+
+        int ready = Poll(descriptors, timeout);
+        if (descriptors[0].Returned != 0)
+        {
+            _ = LibC.TryRead(_wakeRead, buffer);
+        }
+
+        lock (_lock)
+        {
+            OnEvents(descriptors, isLastOutputRead: ready == 0, buffer);
+        }
+
+        return true;
+    }
+
+    private static unsafe int Poll(LibC.PollFd[] descriptors, int timeout)
+    {
+        fixed (LibC.PollFd* list = descriptors)
+        {
+            return LibC.poll(list, (nuint)descriptors.Length, timeout);
+        }
+    }
+
+    private void OnEvents(LibC.PollFd[] descriptors, bool isLastOutputRead, byte[] buffer)
+    {
+        if (descriptors[1].Returned != 0 && LibC.waitpid(_pid, out int status, 0) == _pid)
+        {
+            const int signalMask = 0x7f;
+            int signal = status & signalMask;
+            _exit.TrySetResult(signal == 0 ? (status >> 8) & 0xff : SignalBase + signal);
+            EndWrite();
+        }
+
+        if (descriptors[2].Returned != 0 && _writer is not null && _input is not null)
+        {
+            Write();
+        }
+
+        if (isLastOutputRead)
+        {
+            // Other programs can still have the streams open, for example programs in the background.
+            EndOutput();
+        }
+
+        for (int i = descriptors.Length - 1; i >= FirstOutput && _reader is not null; i--)
+        {
+            if (descriptors[i].Returned != 0 && i - FirstOutput < _outputs.Count)
+            {
+                Read(i - FirstOutput, buffer);
+            }
+        }
+    }
+
+    private void Read(int index, byte[] buffer)
+    {
+        (SafeFileHandle file, LogStream stream) = _outputs[index];
+        int count = LibC.TryRead(file, buffer);
+        if (count > 0)
+        {
+            _reader!.SetResult(new ExecChunk(stream, buffer.AsSpan(0, count).ToArray()));
+            _reader = null;
+        }
+        else if (count == 0 || !IsTemporary(Marshal.GetLastPInvokeError()))
+        {
+            // A closed terminal returns an error instead of the end.
+            _outputs.RemoveAt(index);
+            CloseFile(file);
+            if (_outputs.Count == 0)
+            {
+                EndOutput();
+            }
+        }
+    }
+
+    private void Write()
+    {
+        (ReadOnlyMemory<byte> data, TaskCompletionSource done) = _writer!.Value;
+        int count = LibC.TryWrite(_input!, data.Span[..Math.Min(data.Length, MaxWriteBytes)]);
+        if (count < 0 && !IsTemporary(Marshal.GetLastPInvokeError()))
+        {
+            EndInput();
+        }
+        else if (count == data.Length)
+        {
+            EndWrite();
+        }
+        else if (count > 0)
+        {
+            _writer = (data[count..], done);
+        }
+    }
+
+    private static bool IsTemporary(int error) => error is Linux.EAGAIN or Linux.EINTR;
+
+    private void EndWrite()
+    {
+        _writer?.Done.TrySetResult();
+        _writer = null;
+    }
+
+    private void EndInput()
+    {
+        EndWrite();
+        SafeFileHandle? input = _input;
+        _input = null;
+        CloseFile(input);
+    }
+
+    private void EndOutput()
+    {
+        List<SafeFileHandle> files = [.. _outputs.Select(static output => output.File)];
+        _outputs.Clear();
+        files.ForEach(CloseFile);
+        _reader?.TrySetResult(null);
+        _reader = null;
+    }
+
+    private void CloseAll()
+    {
+        EndOutput();
+        EndInput();
+    }
+
+    // A terminal has one handle for its input and its output. It stays open until both have ended.
+    private void CloseFile(SafeFileHandle? file)
+    {
+        if (file != _input && !_outputs.Exists(output => output.File == file))
+        {
+            file?.Dispose();
+        }
+    }
+
+    private static int Number(SafeFileHandle handle) => (int)handle.DangerousGetHandle();
+}

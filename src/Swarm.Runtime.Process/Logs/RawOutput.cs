@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Swarm.Api;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>
+/// The raw output file of one stream. The task writes directly to this file, so it can also write while no agent runs. After lines were
+/// copied to the log, their space is released by punching a hole at the start of the file. This does not affect the writer. Some file
+/// systems do not support holes. There, the file is truncated when all its data was copied or when it is too large. Output that is written
+/// at that moment is lost. Holds no buffer while the task writes nothing.
+/// </summary>
+internal sealed class RawOutput(string path, LogStream stream, LineLog log, ProcessExecutorOptions options, TimeProvider time) : IDisposable
+{
+    private const int ChunkBytes = 64 * 1024;
+
+    // Limits the work per visit, so that a task with much output does not delay the other tasks.
+    private const long BytesPerVisit = 4 * 1024 * 1024;
+    private const int LinesPerVisit = 20_000;
+    private const long HoleBytes = 1024 * 1024;
+    private const long BlockBytes = 4096;
+
+    private readonly SafeFileHandle _file = LibC.Open(path, Linux.O_RDWR);
+    private long _freed;
+    private (long Length, long Offset) _exhausted = (-1, -1);
+
+    private long Offset => stream == LogStream.Stderr ? log.StderrOffset : log.StdoutOffset;
+
+    /// <summary>
+    /// Copies new output to the log. With <paramref name="last"/>, copies all remaining output, including an incomplete last line.
+    /// </summary>
+    /// <returns>True if output was copied.</returns>
+    /// <exception cref="IOException">The disk failed. The next call continues after the last line that was copied successfully.</exception>
+    public bool CopyNewOutput(bool last)
+    {
+        long length = RandomAccess.GetLength(_file);
+        long begin = Offset;
+        if ((length, begin) == _exhausted && !last)
+        {
+            return false;
+        }
+
+        if (length < begin)
+        {
+            log.ResetOffset(time.GetUtcNow(), stream);
+            begin = 0;
+        }
+
+        long offset = SkipBacklog(begin, length);
+        if (offset < length)
+        {
+            byte[] buffer = ArrayPool<byte>.Shared.Rent(Math.Max(ChunkBytes, options.MaxLogLineBytes));
+            try
+            {
+                offset = CopyChunks(buffer, offset, length, last);
+            }
+            finally
+            {
+                ArrayPool<byte>.Shared.Return(buffer);
+            }
+        }
+
+        ReleaseSpace(offset, length);
+        return offset != begin;
+    }
+
+    public void Dispose() => _file.Dispose();
+
+    // Skips output that the log could not keep anyway. A task may have written for days while no agent ran.
+    private long SkipBacklog(long offset, long length)
+    {
+        if (length - offset <= options.MaxLogBytes)
+        {
+            return offset;
+        }
+
+        long from = length - options.MaxLogBytes;
+        AppendNotice(from, $"[{from - offset} bytes of output were skipped, because the task wrote faster than the agent could read]");
+        return from;
+    }
+
+    private long CopyChunks(byte[] buffer, long offset, long length, bool last)
+    {
+        long limit = last ? long.MaxValue : offset + BytesPerVisit;
+        int lines = last ? int.MaxValue : LinesPerVisit;
+        while (offset < length && offset < limit && lines > 0)
+        {
+            int read = RandomAccess.Read(_file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - offset)), offset);
+            int taken = CopyLines(buffer.AsSpan(0, read), offset, last && offset + read >= length, ref lines);
+            if (taken == 0)
+            {
+                // The line is incomplete. Wait for more output.
+                _exhausted = (length, offset);
+                break;
+            }
+
+            offset += taken;
+        }
+
+        return offset;
+    }
+
+    private int CopyLines(ReadOnlySpan<byte> text, long offset, bool isEnd, ref int lines)
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        int start = 0;
+        while (start < text.Length && lines > 0)
+        {
+            ReadOnlySpan<byte> rest = text[start..];
+            int end = rest.IndexOf((byte)'\n');
+            if (end < 0 && rest.Length < options.MaxLogLineBytes && !isEnd)
+            {
+                break;
+            }
+
+            int length = Math.Min(end < 0 ? rest.Length : end, options.MaxLogLineBytes);
+            start += length + (length == end ? 1 : 0);
+            log.Append(now, stream, offset + start, rest[..length]);
+            lines--;
+        }
+
+        return start;
+    }
+
+    private void ReleaseSpace(long offset, long length)
+    {
+        long upTo = offset / BlockBytes * BlockBytes;
+        if (upTo - _freed < HoleBytes)
+        {
+            return;
+        }
+
+        // Space may be released only after its lines are in the log.
+        log.Flush();
+        if (LibC.fallocate(_file, Linux.FALLOC_FL_PUNCH_HOLE | Linux.FALLOC_FL_KEEP_SIZE, _freed, upTo - _freed) == 0)
+        {
+            _freed = upTo;
+        }
+        else if (Marshal.GetLastPInvokeError() == Linux.EOPNOTSUPP)
+        {
+            Truncate(offset, length);
+        }
+    }
+
+    private void Truncate(long offset, long length)
+    {
+        long left = RandomAccess.GetLength(_file) - offset;
+        if (left > 0 && length <= 2 * options.MaxLogBytes)
+        {
+            return;
+        }
+
+        if (left > 0)
+        {
+            AppendNotice(offset, $"[{left} bytes of output were skipped, because the task wrote faster than the agent could read]");
+        }
+
+        RandomAccess.SetLength(_file, 0);
+        _freed = 0;
+        log.ResetOffset(time.GetUtcNow(), stream);
+    }
+
+    private void AppendNotice(long offset, string text) => log.Append(time.GetUtcNow(), stream, offset, Encoding.ASCII.GetBytes(text));
+}

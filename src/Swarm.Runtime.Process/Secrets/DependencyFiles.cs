@@ -1,0 +1,158 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Unix;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>
+/// Writes secrets and configs of tasks to files that only the task's user can read. Uses a memory file system if one is available.
+/// </summary>
+internal sealed class DependencyFiles(ProcessExecutorOptions options)
+{
+    private const UnixFileMode ReadOnlyDirectory = UnixFileMode.UserRead | UnixFileMode.UserExecute;
+    private const string SecretsName = "secrets";
+    private const string ConfigsName = "configs";
+
+    private readonly Lock _lock = new();
+    private readonly string? _base = options.SecretsDirectory;
+    private readonly string? _memory = options.SecretsDirectory is null ? FindMemoryFileSystem(options.StateDirectory) : null;
+
+    public string DirectoryOf(TaskDirectory directory) =>
+        (_base ?? _memory) is { } path ? Path.Combine(path, Path.GetFileName(directory.Root)) : directory.Dependencies;
+
+    public static string Secrets(string directory) => Path.Combine(directory, SecretsName);
+
+    public static string Configs(string directory) => Path.Combine(directory, ConfigsName);
+
+    /// <summary>Writes the files of a task. Deletes old files first.</summary>
+    /// <exception cref="TaskControllerException">A secret or config of the task is missing on this node, or its name is not a valid file
+    /// name.</exception>
+    public void Write(string directory, ClusterTask task, ITaskDependencies dependencies, UserAccount? user)
+    {
+        (string Name, ByteString Data)[] secrets = Name(
+            TaskReferences.Secrets(task, dependencies).Select(static s => ((Annotations?)s.Spec.Annotations, s.Spec.Data))
+        );
+        (string Name, ByteString Data)[] configs = Name(
+            TaskReferences.Configs(task, dependencies).Select(static c => ((Annotations?)c.Spec.Annotations, c.Spec.Data))
+        );
+        Delete(directory);
+        using DirectoryHandle own = Create(directory);
+        WriteAll(own, SecretsName, secrets, user);
+        WriteAll(own, ConfigsName, configs, user);
+    }
+
+    public void Delete(string directory)
+    {
+        DirectoryHandle.DeleteTree(directory);
+        lock (_lock)
+        {
+            if (_memory is not null && Directory.Exists(_memory) && !Directory.EnumerateFileSystemEntries(_memory).Any())
+            {
+                Directory.Delete(_memory);
+            }
+        }
+    }
+
+    /// <summary>Deletes the files of unknown tasks. Does nothing if other programs may use the directory, too.</summary>
+    public void DeleteUnknown(IReadOnlySet<string> knownTaskIds)
+    {
+        if (_memory is null || !Directory.Exists(_memory))
+        {
+            return;
+        }
+
+        foreach (string directory in Directory.GetDirectories(_memory).Where(path => !knownTaskIds.Contains(Path.GetFileName(path))))
+        {
+            Delete(directory);
+        }
+    }
+
+    // All versions of a secret or config have the same file name, so that a program finds the next version. A task that uses several versions
+    // at once finds each of them under its own name.
+    private static (string Name, ByteString Data)[] Name(IEnumerable<(Annotations? Annotations, ByteString Data)> files) =>
+        [
+            .. files
+                .GroupBy(static f => DataVersion.Of(f.Annotations).Name, StringComparer.OrdinalIgnoreCase)
+                .SelectMany(static versions =>
+                    versions.Count() == 1
+                        ? versions.Select(f => (versions.Key, f.Data))
+                        : versions.Select(static f => (f.Annotations?.Name ?? "", f.Data))
+                ),
+        ];
+
+    // The lock prevents the deletion of the empty directory in memory before the directory of the task exists.
+    private DirectoryHandle Create(string directory)
+    {
+        lock (_lock)
+        {
+            if (_base is not null)
+            {
+                TaskDirectory.CreatePassThrough(_base);
+            }
+
+            using DirectoryHandle parent = _memory is not null
+                ? DirectoryHandle.OpenOwn(_memory, TaskDirectory.PassThrough)
+                : DirectoryHandle.Open(Path.GetDirectoryName(directory)!);
+            return parent.CreateDirectory(Path.GetFileName(directory), TaskDirectory.PassThrough);
+        }
+    }
+
+    private static void WriteAll(DirectoryHandle parent, string kind, (string Name, ByteString Data)[] files, UserAccount? user)
+    {
+        using DirectoryHandle directory = parent.CreateDirectory(kind, TaskDirectory.Private);
+        foreach ((string name, ByteString data) in files)
+        {
+            if (name.Length == 0 || name is "." or ".." || name.AsSpan().ContainsAny('/', '\0'))
+            {
+                throw new TaskControllerException($"a secret or config cannot have the file name '{name}'");
+            }
+
+            directory.CreateFile(name, data.Span, UnixFileMode.UserRead, user?.Uid, user?.Gid);
+        }
+
+        directory.SetMode(ReadOnlyDirectory);
+        directory.SetOwner(user?.Uid, user?.Gid);
+    }
+
+    // Each state directory has its own location, so that several agents on one machine do not conflict.
+    private static string? FindMemoryFileSystem(string stateDirectory)
+    {
+        string digest = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(stateDirectory))))[..16];
+        return new[] { "/run", "/dev/shm" }
+            .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC)
+            .Select(root => Path.Combine(root, $"swarm-{LibC.geteuid()}-{digest}"))
+            .FirstOrDefault(static path => TryCreatePrivate(path) && DeleteIfEmpty(path));
+    }
+
+    // Every user can write to the parent directory, so another user may have created this path.
+    // Only a directory that belongs to this user, and that no other user can write to, is used.
+    private static bool TryCreatePrivate(string path)
+    {
+        try
+        {
+            DirectoryHandle.OpenOwn(path, TaskDirectory.PassThrough).Dispose();
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    // The directory is created again when it is needed. So an agent without secrets leaves no empty directory.
+    private static bool DeleteIfEmpty(string path)
+    {
+        if (!Directory.EnumerateFileSystemEntries(path).Any())
+        {
+            Directory.Delete(path);
+        }
+
+        return true;
+    }
+}

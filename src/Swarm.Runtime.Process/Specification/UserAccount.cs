@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>A user of the operating system that can run tasks.</summary>
+/// <param name="Name">The name. If the user has no name: the uid.</param>
+/// <param name="Uid">The user id.</param>
+/// <param name="Gid">The group id.</param>
+/// <param name="Groups">The ids of all groups.</param>
+/// <param name="Home">The home directory. "/" if unknown.</param>
+internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyList<uint> Groups, string Home)
+{
+    private const int BufferBytes = 64 * 1024;
+    private const int MaxGroups = 1024;
+
+    /// <summary>True if the user comes from <see cref="ServiceUsers"/>. Other users cannot read the files that its tasks create.</summary>
+    public bool IsService { get; private init; }
+
+    /// <summary>Finds a user by "user", "uid", "user:group" or "uid:gid".</summary>
+    /// <exception cref="TaskControllerException">The user or group does not exist. The message contains its name.</exception>
+    public static UserAccount Find(string text)
+    {
+        int colon = text.IndexOf(':');
+        string user = colon < 0 ? text : text[..colon];
+        string? group = colon < 0 ? null : text[(colon + 1)..];
+        bool isNumber = uint.TryParse(user, NumberStyles.None, CultureInfo.InvariantCulture, out uint uid);
+        UserAccount? known = LookUp(user, isNumber ? uid : null);
+        if (known is null && !isNumber)
+        {
+            throw new TaskControllerException($"unknown user: {user}");
+        }
+
+        if (group is not null)
+        {
+            uint gid = FindGroup(group);
+            return known is null ? new UserAccount(user, uid, gid, [gid], "/") : known with { Gid = gid, Groups = [gid, .. known.Groups] };
+        }
+
+        return known ?? throw new TaskControllerException($"unknown user: {user}. A uid without an account needs a group: use {user}:GID.");
+    }
+
+    public static bool Exists(uint id) => LookUp("", id) is not null;
+
+    /// <summary>Creates the user of a service that has no account. Its home is the task's own directory.</summary>
+    public static UserAccount OfService(uint id, TaskDirectory directory)
+    {
+        var user = new UserAccount(string.Create(CultureInfo.InvariantCulture, $"swarm-{id}"), id, id, [id], "/") { IsService = true };
+        return ProcessPlanner.CanAccess(Path.GetDirectoryName(directory.Root)!, user) ? user with { Home = directory.Work } : user;
+    }
+
+    /// <summary>Finds the user for programs that need no permissions. Small systems have no account for this user.</summary>
+    public static UserAccount FindNobody()
+    {
+        const string name = "nobody";
+        const uint id = 65534;
+        return LookUp(name, null) ?? new UserAccount(name, id, id, [id], "/");
+    }
+
+    private static unsafe UserAccount? LookUp(string name, uint? uid)
+    {
+        byte[] buffer = new byte[BufferBytes];
+        fixed (byte* memory = buffer)
+        {
+            LibC.Passwd entry;
+            _ = uid is { } id
+                ? LibC.getpwuid_r(id, &entry, memory, BufferBytes, out LibC.Passwd* found)
+                : LibC.getpwnam_r(name, &entry, memory, BufferBytes, out found);
+            if (found == null)
+            {
+                return null;
+            }
+
+            string realName = Marshal.PtrToStringUTF8((nint)found->Name) ?? name;
+            string home = Marshal.PtrToStringUTF8((nint)found->Home) is { Length: > 0 } path ? path : "/";
+            uint[] groups = new uint[MaxGroups];
+            int count = MaxGroups;
+            fixed (uint* list = groups)
+            {
+                if (LibC.getgrouplist(realName, found->Gid, list, &count) < 0)
+                {
+                    throw new TaskControllerException($"user {realName} is in more than {MaxGroups} groups");
+                }
+            }
+
+            return new UserAccount(realName, found->Uid, found->Gid, groups[..count], home);
+        }
+    }
+
+    private static uint FindGroup(string group) =>
+        uint.TryParse(group, NumberStyles.None, CultureInfo.InvariantCulture, out uint gid)
+            ? gid
+            : UserGroup.Find(group) ?? throw new TaskControllerException($"unknown group: {group}");
+}

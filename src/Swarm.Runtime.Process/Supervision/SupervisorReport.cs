@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Swarm.Unix.Internal;
+
+namespace Swarm.Runtime.Process;
+
+/// <summary>The content of a supervisor's report file.</summary>
+/// <param name="CommandPid">The process id of the command. Null if the command was not started.</param>
+/// <param name="ExitCode">The exit code. Null if the command still runs or the supervisor was killed.</param>
+internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
+{
+    private const int MaxBytes = 256;
+
+    /// <summary>
+    /// Creates an empty report file and reserves its disk space. So the supervisor can write its report even if the disk is full later.
+    /// This is important, because an empty report means that the command was never started.
+    /// </summary>
+    public static SafeFileHandle Create(string path)
+    {
+        File.Delete(path);
+        SafeFileHandle file = LibC.Open(path, Linux.O_RDWR | Linux.O_CREAT, LibC.OwnerOnly);
+        try
+        {
+            // The supervisor overwrites these blanks from the start of the file. Only lines with a line break count.
+            byte[] blanks = new byte[MaxBytes];
+            blanks.AsSpan().Fill((byte)' ');
+            RandomAccess.Write(file, blanks, 0);
+            RandomAccess.FlushToDisk(file);
+            return file;
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Reads the report. A missing file means an empty report. Only complete lines count.</summary>
+    public static SupervisorReport Read(string path)
+    {
+        if (!File.Exists(path))
+        {
+            return default;
+        }
+
+        string text = Encoding.ASCII.GetString(LibC.ReadStart(path, MaxBytes));
+        int? pid = null;
+        int? exit = null;
+        foreach (string line in text[..(text.LastIndexOf('\n') + 1)].Split('\n'))
+        {
+            pid ??= Number(line, "pid ");
+            exit ??= Number(line, "exit ");
+        }
+
+        return new SupervisorReport(pid, exit);
+    }
+
+    private static int? Number(string line, string prefix) =>
+        line.StartsWith(prefix, StringComparison.Ordinal)
+        && int.TryParse(line.AsSpan(prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out int number)
+            ? number
+            : null;
+}

@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Runtime;
+using Swarm.Runtime.Process;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds the process executor to a node.</summary>
+public static class SwarmBuilderProcessExtensions
+{
+    /// <summary>
+    /// Lets the node run programs of its machine as tasks. Security: every user who can create services can then run programs on this node.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="configure">Sets the options. The state directory is required.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configure);
+        return builder.UseExecutor(services =>
+        {
+            var options = new ProcessExecutorOptions();
+            configure(options);
+            return new ProcessExecutor(options, services.GetService<ILogger<ProcessExecutor>>(), services.GetService<TimeProvider>());
+        });
+    }
+}

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
+
+namespace Swarm.Agent.Networking.Tests.Docker;
+
+public sealed class PluginFolderTests : IDisposable
+{
+    private readonly string _directory = Directory.CreateTempSubdirectory("swarm-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    [Fact]
+    public void RemoveUnused_OnlyOldSocketsOfKilledNodes_AreRemoved()
+    {
+        using Socket running = Listen("swarm-running.sock");
+        Kill("swarm-killed.sock");
+        Kill("other.sock");
+
+        PluginFolder.RemoveUnused(_directory, DateTimeOffset.MinValue);
+        Assert.Equal(["other.sock", "swarm-killed.sock", "swarm-running.sock"], Names());
+        PluginFolder.RemoveUnused(_directory, DateTimeOffset.MaxValue);
+        Assert.Equal(["other.sock", "swarm-running.sock"], Names());
+    }
+
+    [Fact]
+    public void RemoveUnused_MissingFolder_DoesNothing() =>
+        PluginFolder.RemoveUnused(Path.Combine(_directory, "none"), DateTimeOffset.MaxValue);
+
+    [Fact]
+    public void RemoveUnusedDescriptions_OfNodesWithoutADirectory_AreRemoved()
+    {
+        PluginFolder.DescribeAbsence(_directory, "swarm-here", _directory);
+        PluginFolder.DescribeAbsence(_directory, "swarm-gone", Path.Combine(_directory, "none"));
+        File.WriteAllText(Path.Combine(_directory, "swarm-other.json"), "no JSON");
+
+        PluginFolder.RemoveUnusedDescriptions(_directory);
+
+        Assert.Equal(["swarm-here.json", "swarm-other.json"], Names());
+        PluginFolder.RemoveUnusedDescriptions(Path.Combine(_directory, "none"));
+    }
+
+    private Socket Listen(string name)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        socket.Bind(new UnixDomainSocketEndPoint(Path.Combine(_directory, name)));
+        socket.Listen();
+        return socket;
+    }
+
+    // A closed socket deletes its file, but a killed program does not. So the file gets another name before.
+    private void Kill(string name)
+    {
+        using Socket socket = Listen("new");
+        File.Move(Path.Combine(_directory, "new"), Path.Combine(_directory, name), overwrite: true);
+    }
+
+    private string[] Names() => [.. Directory.GetFiles(_directory).Select(static f => Path.GetFileName(f)).Order(StringComparer.Ordinal)];
+}

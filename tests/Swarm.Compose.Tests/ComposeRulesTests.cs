@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
+using Swarm.Core;
+
+namespace Swarm.Compose.Tests;
+
+/// <summary>Checks the exact errors for wrong files. Each error has the file, the line, and what to do.</summary>
+public sealed class ComposeRulesTests
+{
+    private static readonly string[] _rules =
+    [
+        .. typeof(ComposeRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id),
+    ];
+
+    // The id of the rule, the file, and the start of the error.
+    private static readonly (string Rule, string Text, string Message)[] _files =
+    [
+        (
+            "compose-unknown-key",
+            "services:\n  web:\n    image: nginx\n    enviroment: { A: 1 }\n    colour: red\n",
+            "compose.yml:4: services.web.enviroment is not a key of Compose files: use environment. More unknown keys: colour in line 5"
+        ),
+        ("compose-unknown-key", "servces: {}\n", "compose.yml:1: servces is not a key of Compose files: use services"),
+        (
+            "compose-unknown-key",
+            "services: { a: { image: a, zzzzzz: 1 } }",
+            "compose.yml:1: services.a.zzzzzz is not a key of Compose files"
+        ),
+        ("compose-kind", "services:\n  - web\n", "compose.yml:2: services must be a mapping, not a list"),
+        ("compose-kind", "- a\n", "compose.yml:1 must be a mapping, not a list"),
+        ("compose-kind", "services:\n  web:\n    image: [nginx]\n", "compose.yml:3: services.web.image must be a text, not a list"),
+        ("compose-kind", "services: { web: { image: a, ports: 80 } }", "compose.yml:1: services.web.ports must be a list, not a text"),
+        (
+            "compose-repeated-key",
+            "services: {}\nservices: {}\n",
+            "compose.yml:2: services is already in this mapping: remove one of the keys"
+        ),
+        ("compose-value", "", "compose.yml:1: the file is empty"),
+        ("compose-value", "services:\n  web: {}\n", "compose.yml:2: services.web: the image is missing: set an image such as nginx:alpine"),
+        (
+            "compose-value",
+            "services:\n  web:\n    image: Nginx\n",
+            "compose.yml:3: services.web.image: \"Nginx\" is not an image: use a name in lower case, such as nginx:alpine or registry.example/team/app:1.0"
+        ),
+        (
+            "compose-value",
+            "services:\n  web:\n    image: a\n    stop_grace_period: 10\n",
+            "compose.yml:4: services.web.stop_grace_period: \"10\" is not valid: use a duration such as 10s or 1h30m"
+        ),
+        (
+            "compose-value",
+            "services:\n  web:\n    image: a\n    ports:\n      - 80\n      - 8080:http\n",
+            "compose.yml:6: services.web.ports: \"8080:http\" is not valid: http is not a port number from 0 to 65535"
+        ),
+        (
+            "compose-value",
+            "services: { web: { image: a, deploy: { mode: all } } }",
+            "compose.yml:1: services.web.deploy.mode: \"all\" is not valid: use replicated, global, replicated-job or global-job"
+        ),
+        (
+            "compose-value",
+            "services:\n  web:\n    image: a\n    deploy:\n      mode: global\n      replicas: 2\n",
+            "compose.yml:6: services.web.deploy.replicas: the mode global has one task on each node: remove this key, or use another mode"
+        ),
+        (
+            "compose-value",
+            "services: { web: { image: a, volumes: ['a:b:c:d'] } }",
+            "compose.yml:1: services.web.volumes: \"a:b:c:d\" is not a mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as data:/var/lib/data"
+        ),
+        (
+            "compose-value",
+            "services: { web: { image: a, volumes: [{ type: bind, source: /a, target: /b, tmpfs: { size: 1m } }] } }",
+            "compose.yml:1: services.web.volumes.tmpfs: these options work only for mounts of the type tmpfs, not bind"
+        ),
+        (
+            "compose-value",
+            "services:\n  web:\n    image: a\n    deploy:\n      placement:\n        constraints: [node.role]\n",
+            "compose.yml:6: services.web.deploy.placement.constraints: "
+        ),
+        (
+            "compose-value",
+            "services: { web: { image: a } }\nsecrets:\n  pw: { file: pw.txt }\n",
+            "compose.yml:3: secrets.pw.file: cannot read /app/pw.txt: it does not exist"
+        ),
+        (
+            "compose-value",
+            "services: { web: { image: a } }\nsecrets:\n  pw:\n",
+            "compose.yml:3: secrets.pw: the data is missing: add the key file or environment, or external: true if the object exists already"
+        ),
+        (
+            "compose-value",
+            "services:\n  web: { image: a, env_file: web.env }\n",
+            "compose.yml:2: services.web.env_file: cannot read /app/web.env: it does not exist"
+        ),
+        ("compose-value", "include: [{}]", "compose.yml:1: include: the key path is missing"),
+        (
+            "compose-value",
+            "services: { web: { x-swarm-process: {} } }",
+            "compose.yml:1: services.web.x-swarm-process: the command is missing"
+        ),
+        (
+            "compose-variable",
+            "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
+            "compose.yml:3: services.web.image: the variable NOT_SET needs a value: add the image"
+        ),
+        (
+            "compose-template",
+            "services:\n  web:\n    image: a$\n",
+            "compose.yml:3: services.web.image: there is no valid variable in \"a$\""
+        ),
+        (
+            "compose-undefined",
+            "services:\n  web:\n    image: a\n    networks:\n      - front\n",
+            "compose.yml:5: services.web.networks: there is no network \"front\": add it to the section networks of the file"
+        ),
+        (
+            "compose-undefined",
+            "services: { web: { image: a, volumes: ['data:/d'] } }",
+            "compose.yml:1: services.web.volumes: there is no volume \"data\": add it to the section volumes of the file"
+        ),
+        (
+            "compose-undefined",
+            "services:\n  web:\n    image: a\n    depends_on: [db]\n",
+            "compose.yml:4: services.web.depends_on: there is no service \"db\": add it to the section services of the file"
+        ),
+        (
+            "compose-circle",
+            "services:\n  a: { image: a, depends_on: [b] }\n  b: { image: b, depends_on: [a] }\n  c: { image: c, depends_on: [a] }\n",
+            "compose.yml:2: services.a.depends_on: these need each other: a, b"
+        ),
+        (
+            "compose-circle",
+            "services:\n  a: { extends: b }\n  b: { extends: a }\n",
+            "compose.yml:3: services.b.extends: these need each other: a, b"
+        ),
+        (
+            "compose-yaml",
+            "services:\n  web: *base\n",
+            "compose.yml:2: services.web: this is not valid YAML: the anchor &base does not exist"
+        ),
+        ("compose-unreadable", "include: [other.yml]", "cannot read /app/other.yml: it does not exist"),
+    ];
+
+    public static TheoryData<string, string, string> Files
+    {
+        get
+        {
+            var data = new TheoryData<string, string, string>();
+            foreach ((string rule, string text, string message) in _files)
+            {
+                data.Add(rule, text, message);
+            }
+
+            return data;
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Files))]
+    public void Parse_WrongFile_SaysWhereAndWhatToDo(string rule, string text, string message)
+    {
+        SwarmException error = Composed.Reject(text);
+
+        Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
+        Assert.Equal(rule, error.Reason);
+        Assert.DoesNotContain('\n', error.Message);
+    }
+
+    [Fact]
+    public void Parse_NameOfTheStack_IsChecked() =>
+        Assert.Equal(
+            "\"my stack\" is not a name for a stack: use letters, digits, '-' and '_'",
+            Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message
+        );
+
+    // YamlReaderTests and the test above contain the other two rules.
+    [Fact]
+    public void Rules_HaveAFileThatViolatesThem() =>
+        Assert.Equal(
+            ["compose-size", "compose-stack-name"],
+            _rules.Except(_files.Select(static f => f.Rule)).Order(StringComparer.Ordinal)
+        );
+
+    [Fact]
+    public void Include_WithTheSameKey_IsRejected() =>
+        Assert.Equal(
+            "compose.yml:2: services.web: db.yml in line 1 has the same key, and this file includes it: rename one of them",
+            Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message
+        );
+
+    [Fact]
+    public void Include_OfItself_IsRejected() =>
+        Assert.Equal(
+            "a.yml:1: these need each other: a.yml, b.yml",
+            Composed.Reject("include: [a.yml]", ("a.yml", "include: [b.yml]"), ("b.yml", "include: [a.yml]")).Message
+        );
+
+    [Fact]
+    public void Error_InAnotherFile_HasItsName() =>
+        Assert.StartsWith(
+            "lib/a.yml:3: services.web.imagee is not a key of Compose files",
+            Composed.Reject("include: [lib/a.yml]", ("lib/a.yml", "services:\n  web:\n    imagee: a\n")).Message,
+            StringComparison.Ordinal
+        );
+}
