@@ -24,7 +24,7 @@ public sealed class SwarmGatewayOptions
     /// </summary>
     public IList<IPNetwork> TrustedProxies { get; } = [];
 
-    /// <summary>Gets or sets whether the gateway logs each request, with the category <c>Swarm.Yarp.Access</c>. Default: false.</summary>
+    /// <summary>Gets or sets whether the gateway logs each request, with the category <c>Swarm.Gateway.Access</c>. Default: false.</summary>
     public bool AccessLog { get; set; }
 
     /// <summary>

@@ -41,16 +41,14 @@ public sealed class FolderTests
     // Each of these packages is one thing, and its folders are layers. So all its folders are shared.
     private static readonly string[] Layered =
     [
-        "Swarm.Agent.Networking",
         "Swarm.Aspire",
-        "Swarm.Compose",
         "Swarm.Gateway",
         "Swarm.Networking",
         "Swarm.Raft",
-        "Swarm.Runtime.Process",
-        "Swarm.Scheduler",
-        "Swarm.Store",
-    ];
+        "Swarm.Scheduler", "Swarm.Store", ];
+
+    // Each of these packages is one topic. Its folders use each other freely, like the folders inside a topic of another package.
+    private static readonly string[] SingleTopics = ["Swarm.Agent.Networking", "Swarm.Compose", "Swarm.Runtime.Process"];
 
     // All compilations use the same objects, so that each assembly is read once.
     private static readonly PortableExecutableReference[] Assemblies =
@@ -60,7 +58,7 @@ public sealed class FolderTests
             .Select(path => MetadataReference.CreateFromFile(path)),
     ];
 
-    public static TheoryData<string> Packages => [.. FoldersIn("").Where(package => FoldersIn(package).Length > 0)];
+    public static TheoryData<string> Packages => [.. FoldersIn("").Except(SingleTopics).Where(package => FoldersIn(package).Length > 0)];
 
     [Fact]
     public void FileNames_InSrc_AreUnique() =>
@@ -74,8 +72,7 @@ public sealed class FolderTests
     [Fact]
     public void ListedPackagesAndFolders_Exist() =>
         AssertNone(
-            Layered
-                .Except(FoldersIn(""))
+            Layered.Concat(SingleTopics).Except(FoldersIn(""))
                 .Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key))))
         );
 

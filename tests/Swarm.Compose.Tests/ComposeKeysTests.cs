@@ -6,7 +6,7 @@ using Swarm.Api;
 namespace Swarm.Compose.Tests;
 
 /// <summary>
-/// Checks the tables of <c>Compose/KEYS.md</c>: each row is correct, and no key and no form of a value in <c>specification.txt</c> is missing.
+/// Checks the tables of <c>KEYS.md</c>: each row is correct, and no key and no form of a value in <c>specification.txt</c> is missing.
 /// </summary>
 public sealed class ComposeKeysTests
 {
@@ -28,7 +28,7 @@ public sealed class ComposeKeysTests
         ("more.yml", "services: { more: { image: '${MORE:-nginx}' } }"),
     ];
 
-    private static readonly Dictionary<string, string[]> _specification = Read("Compose/specification.txt")
+    private static readonly Dictionary<string, string[]> _specification = Read("specification.txt")
         .Where(static line => line[0] != '#')
         .Select(static line => line.Split(' '))
         .ToDictionary(static words => words[0], static words => words[1..], StringComparer.Ordinal);

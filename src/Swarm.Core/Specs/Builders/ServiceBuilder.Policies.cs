@@ -114,7 +114,7 @@ public sealed partial class ServiceBuilder
     /// <summary>
     /// Sets how long a task continues after the decision to stop it. In this time, clients and gateways send new requests to other tasks.
     /// After it, the task gets its stop signal. Use it for services that other programs find with <c>Swarm.ServiceDiscovery</c> or
-    /// <c>Swarm.Yarp</c>.
+    /// <c>Swarm.Gateway</c>.
     /// </summary>
     /// <param name="delay">The time, from zero to 5 minutes. Default: zero.</param>
     /// <returns>This builder.</returns>
