@@ -21,7 +21,7 @@ internal sealed class RecordedLog : ILoggerProvider
     public ILogger CreateLogger(string categoryName) =>
         categoryName.Split('.') switch
         {
-            ["Swarm", "Yarp", "Access"] => new Logger(_requests, LogLevel.Information),
+            ["Swarm", "Gateway", "Access"] => new Logger(_requests, LogLevel.Information),
             ["Swarm", ..] => new Logger(_warnings, LogLevel.Warning),
             ["Yarp", ..] => new Logger(_proxyWarnings, LogLevel.Warning),
             _ => NullLogger.Instance,
