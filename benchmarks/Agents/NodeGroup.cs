@@ -109,10 +109,14 @@ internal sealed class NodeGroup(GroupSettings settings)
         if (request.Action == GroupAction.Begin)
         {
             _delays.Clear();
-            (StepStart, _measured, LastError) = (Stopwatch.GetTimestamp(), request.Measured, null);
+            StepStart = Stopwatch.GetTimestamp();
+            _measured = request.Measured;
+            LastError = null;
         }
 
-        (int sessions, int running, int draining) = (0, 0, 0);
+        int sessions = 0;
+        int running = 0;
+        int draining = 0;
         foreach (ThinNode node in nodes)
         {
             switch (node.Number >= request.From && node.Number < request.To ? request.Action : GroupAction.Status)

@@ -77,7 +77,8 @@ internal sealed class ScaleOptions
             switch (word)
             {
                 case "--swarmd" or "--swarmkit":
-                    (options.Program, options.IsSwarmKit) = (Value(), word == "--swarmkit");
+                    options.Program = Value();
+                    options.IsSwarmKit = word == "--swarmkit";
                     break;
                 case "--managers":
                     options.Managers = Number(Value());
@@ -112,12 +113,22 @@ internal sealed class ScaleOptions
             }
         }
 
-        return !File.Exists(options.Program)
-                ? throw new ScaleException($"there is no program '{options.Program}'. Set --swarmd or --swarmkit.")
-            : options.Steps is not [{ Name: "join" }, ..] ? throw new ScaleException("the first step must be join. See --help.")
-            : options.Steps.Count(step => step.Name == "kill-leader") * 2 >= options.Managers
-                ? throw new ScaleException("a majority of the managers must remain after kill-leader. Increase --managers.")
-            : options.CheckNodeCounts();
+        if (!File.Exists(options.Program))
+        {
+            throw new ScaleException($"there is no program '{options.Program}'. Set --swarmd or --swarmkit.");
+        }
+
+        if (options.Steps is not [{ Name: "join" }, ..])
+        {
+            throw new ScaleException("the first step must be join. See --help.");
+        }
+
+        if (options.Steps.Count(step => step.Name == "kill-leader") * 2 >= options.Managers)
+        {
+            throw new ScaleException("a majority of the managers must remain after kill-leader. Increase --managers.");
+        }
+
+        return options.CheckNodeCounts();
     }
 
     private static ScaleStep ParseStep(string text) =>
@@ -139,7 +150,8 @@ internal sealed class ScaleOptions
 
     private ScaleOptions CheckNodeCounts()
     {
-        (int waiting, int active) = (Nodes, 0);
+        int waiting = Nodes;
+        int active = 0;
         foreach (ScaleStep step in Steps)
         {
             if (step.Name == "join")

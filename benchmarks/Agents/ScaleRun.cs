@@ -279,7 +279,8 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
             }
         }
 
-        (TimeSpan first, TimeSpan last) = (Stopwatch.GetElapsedTime(killed, _begin.Time), Stopwatch.GetElapsedTime(killed));
+        TimeSpan first = Stopwatch.GetElapsedTime(killed, _begin.Time);
+        TimeSpan last = Stopwatch.GetElapsedTime(killed);
         _note =
             names.Count > 0
                 ? throw new ScaleException($"the manager ended the watch before {names.Count} nodes were DOWN. Repeat the run.")

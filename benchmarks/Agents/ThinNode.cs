@@ -38,7 +38,10 @@ internal sealed class ThinNode : IDisposable
 
     public ThinNode(int number, NodeGroup group)
     {
-        (Number, _group, _managers, Tasks) = (number, group, group.Settings.Managers, new ThinTasks(group));
+        Number = number;
+        _group = group;
+        _managers = group.Settings.Managers;
+        Tasks = new ThinTasks(group);
 
         // Managers have limits for each address, and an address has few ports.
         _address = new IPAddress([127, (byte)(1 + (number / 62500)), (byte)(number / 250 % 250), (byte)(1 + (number % 250))]);
@@ -183,7 +186,8 @@ internal sealed class ThinNode : IDisposable
             throw new IOException("the manager closed the session");
         }
 
-        (_sessionId, _openSince) = (session.Current.SessionId, Stopwatch.GetTimestamp());
+        _sessionId = session.Current.SessionId;
+        _openSince = Stopwatch.GetTimestamp();
         List<Task> parts =
         [
             FollowManagersAsync(session),

@@ -146,11 +146,23 @@ internal sealed class ThinTasks(NodeGroup group)
 
         // A SwarmKit manager acknowledges a report before it has stored it. So a new session can start with older states.
         TaskState reported = isNewSession || task.Reported == TaskState.New ? assigned.Status.State : task.Reported;
-        task.Target =
-            reported > TaskState.Running ? reported
-            : assigned.DesiredState > TaskState.Complete ? TaskState.Shutdown
-            : assigned.DesiredState < TaskState.Running ? TaskState.Ready
-            : task.Last;
+        if (reported > TaskState.Running)
+        {
+            task.Target = reported;
+        }
+        else if (assigned.DesiredState > TaskState.Complete)
+        {
+            task.Target = TaskState.Shutdown;
+        }
+        else if (assigned.DesiredState < TaskState.Running)
+        {
+            task.Target = TaskState.Ready;
+        }
+        else
+        {
+            task.Target = task.Last;
+        }
+
         SetReported(task, reported);
     }
 

@@ -51,7 +51,11 @@ try
         $"{virtualAddress} leads to {tasks.Length} processes with weights {string.Join(", ", weights)}, by {networking.Balancer}."
     );
     using var stop = new CancellationTokenSource();
-    Console.CancelKeyPress += (_, e) => (e.Cancel, _) = (true, stop.CancelAsync());
+    Console.CancelKeyPress += (_, e) =>
+    {
+        e.Cancel = true;
+        _ = stop.CancelAsync();
+    };
     Dictionary<string, int> answers;
     do
     {

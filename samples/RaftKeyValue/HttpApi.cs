@@ -13,7 +13,11 @@ internal sealed class HttpApi
     private readonly Member _member;
     private readonly RaftNode _node;
 
-    private HttpApi(Member member) => (_member, _node) = (member, member.Node);
+    private HttpApi(Member member)
+    {
+        _member = member;
+        _node = member.Node;
+    }
 
     public static WebApplication Build(Member member, MemberOptions options)
     {

@@ -91,7 +91,8 @@ internal static class Redactor
         root.CaKey = Hidden(root.CaKey);
         if (root.JoinTokens is { } tokens)
         {
-            (tokens.Worker, tokens.Manager) = (Placeholder, Placeholder);
+            tokens.Worker = Placeholder;
+            tokens.Manager = Placeholder;
         }
 
         if (root.RootRotation is { } rotation)

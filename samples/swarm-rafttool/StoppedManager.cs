@@ -18,7 +18,10 @@ internal sealed class StoppedManager : IDisposable
 
     private StoppedManager(string directory, IDisposable? directoryLock, ManagerKeys? keys, RaftRecovery found)
     {
-        (Directory, _lock, Keys, Recovery) = (directory, directoryLock, keys, found);
+        Directory = directory;
+        _lock = directoryLock;
+        Keys = keys;
+        Recovery = found;
     }
 
     /// <summary>Gets the directory.</summary>

@@ -119,9 +119,12 @@ internal static class App
             .Select(static t => t.Value)
             .Concat(result.UnmatchedTokens)
             .FirstOrDefault(static word => word.Length > 1 && word[0] == '-');
-        return flag is not null ? $"unknown flag {flag}"
-            : result.Errors.Count > 0 ? result.Errors[0].Message
-            : null;
+        if (flag is not null)
+        {
+            return $"unknown flag {flag}";
+        }
+
+        return result.Errors.Count > 0 ? result.Errors[0].Message : null;
     }
 
     private static string CommandPath(ParseResult result)

@@ -137,7 +137,8 @@ internal static class ClusterFlags
         {
             if (!isLeaving)
             {
-                (node.JoinAddress, node.JoinToken) = (parsed.GetValue(JoinAddr)!, parsed.GetValue(JoinToken)!);
+                node.JoinAddress = parsed.GetValue(JoinAddr)!;
+                node.JoinToken = parsed.GetValue(JoinToken)!;
                 node.StartTimeout = JoinTimeout;
                 node.AutoLock = parsed.GetValue(AutoLock);
                 node.ExternalAuthorities = authorities;
@@ -156,7 +157,8 @@ internal static class ClusterFlags
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static ManagerConsensusOptions ReadConsensus(ParseResult parsed)
     {
-        (uint electionTick, uint heartbeatTick) = (parsed.GetValue(ElectionTick), parsed.GetValue(HeartbeatTick));
+        uint electionTick = parsed.GetValue(ElectionTick);
+        uint heartbeatTick = parsed.GetValue(HeartbeatTick);
         if (heartbeatTick < 1 || electionTick <= heartbeatTick || electionTick > MaxElectionTick)
         {
             throw new SwarmException(
@@ -169,7 +171,8 @@ internal static class ClusterFlags
         // Containers keep a machine busy, and they continue without a leader. So an election of 3 s to 6 s costs less than needless elections.
         // If the process of the leader ends, the next election still starts at once.
         var options = new ManagerConsensusOptions { TickInterval = TimeSpan.FromMilliseconds(300) };
-        (options.Node.Core.ElectionTicks, options.Node.Core.HeartbeatTicks) = ((int)electionTick, (int)heartbeatTick);
+        options.Node.Core.ElectionTicks = (int)electionTick;
+        options.Node.Core.HeartbeatTicks = (int)heartbeatTick;
         return options;
     }
 

@@ -28,8 +28,12 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     private readonly ILogger _logger;
     private readonly WebApplication _app;
 
-    public MetricsListener(IPEndPoint address, HealthCheckService health, ILogger<MetricsListener> logger) =>
-        (_address, _logger, _app) = (address, logger, Build(address, health));
+    public MetricsListener(IPEndPoint address, HealthCheckService health, ILogger<MetricsListener> logger)
+    {
+        _address = address;
+        _logger = logger;
+        _app = Build(address, health);
+    }
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {

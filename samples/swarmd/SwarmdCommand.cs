@@ -303,7 +303,8 @@ internal static partial class SwarmdCommand
 
     private static async Task RunNodeAsync(ParseResult parsed, Purpose purpose, CancellationToken stop)
     {
-        (bool isLeaving, bool isShort) = (purpose == Purpose.Leave, purpose != Purpose.Run);
+        bool isLeaving = purpose == Purpose.Leave;
+        bool isShort = purpose != Purpose.Run;
         string[] executors = parsed.GetValue(Executors) is { Length: > 0 } given ? given : [RuntimePlugins.Docker];
         CheckExecutors(executors);
         Uri? engine = EngineAddress(parsed.GetValue(EngineAddr)!);
@@ -375,7 +376,11 @@ internal static partial class SwarmdCommand
 
         if (executors.Contains(RuntimePlugins.Docker))
         {
-            builder.UseDockerExecutor(docker => (docker.Endpoint, docker.ApiSocket) = (engine, api?.Socket));
+            builder.UseDockerExecutor(docker =>
+            {
+                docker.Endpoint = engine;
+                docker.ApiSocket = api?.Socket;
+            });
         }
 
         if (executors.Contains(RuntimePlugins.Process))
@@ -509,9 +514,17 @@ internal static partial class SwarmdCommand
     private static Uri? EngineAddress(string text)
     {
         string uri = text.StartsWith('/') ? "unix://" + text : text;
-        return uri.Length == 0 ? null
-            : Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "tcp" or "http" ? address
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--engine-addr '{text}' must be unix:///path or tcp://HOST:PORT");
+        if (uri.Length == 0)
+        {
+            return null;
+        }
+
+        if (Uri.TryCreate(uri, UriKind.Absolute, out Uri? address) && address.Scheme is "unix" or "tcp" or "http")
+        {
+            return address;
+        }
+
+        throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--engine-addr '{text}' must be unix:///path or tcp://HOST:PORT");
     }
 
     private static IPEndPoint MetricsAddress(string text) =>

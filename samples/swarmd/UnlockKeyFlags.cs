@@ -32,7 +32,8 @@ internal static class UnlockKeyFlags
     /// <exception cref="SwarmException">The file cannot be read.</exception>
     public static string Read(ParseResult parsed)
     {
-        (string key, string path) = (parsed.GetValue(Key)!, parsed.GetValue(KeyFile)!);
+        string key = parsed.GetValue(Key)!;
+        string path = parsed.GetValue(KeyFile)!;
 
         // After a restart of the machine, the file is missing until somebody creates it again. Managers that are not locked need no key.
         if (key.Length > 0 || !Path.Exists(path))

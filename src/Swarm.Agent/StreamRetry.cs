@@ -13,10 +13,10 @@ namespace Swarm.Agent.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamRetry(TimeProvider time, TimeSpan first)
 {
-    private readonly GrowingDelay _afterFailure = new(time, first, 16 * first);
+    private readonly ExponentialBackoff _afterFailure = new(time, first, 16 * first);
 
     // A change of leader is no failure, and the manager lets the next call wait for the new leader.
-    private readonly GrowingDelay _afterElection = new(time, first / 16, 2 * first);
+    private readonly ExponentialBackoff _afterElection = new(time, first / 16, 2 * first);
 
     /// <summary>Gets the delay until the next attempt.</summary>
     /// <param name="error">The reason why the stream ended, or null.</param>

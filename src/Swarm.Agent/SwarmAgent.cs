@@ -242,11 +242,28 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// <remarks>
     /// The first session starts after the time limit for the networks. So a node with networks that respond in time reports no problem.
     /// </remarks>
-    public string Problem =>
-        _writer.Problem is { Length: > 0 } problem ? problem
-        : _tasks.Problem is { Length: > 0 } missing ? missing
-        : _networks.IsReady ? _networks.Problem
-        : "the networks of the node have not yet removed the connections of old tasks";
+    public string Problem
+    {
+        get
+        {
+            if (_writer.Problem is { Length: > 0 } problem)
+            {
+                return problem;
+            }
+
+            if (_tasks.Problem is { Length: > 0 } missing)
+            {
+                return missing;
+            }
+
+            if (_networks.IsReady)
+            {
+                return _networks.Problem;
+            }
+
+            return "the networks of the node have not yet removed the connections of old tasks";
+        }
+    }
 
     /// <summary>Gets all tasks of the node with their last observed status.</summary>
     /// <returns>The tasks, ordered by id. Do not change them.</returns>

@@ -52,9 +52,17 @@ public sealed class BackupCheck : IDisposable
                 return CheckObjects(part.Objects, out slice);
             case BackupPart.PartOneofCase.End:
                 End = part.End;
-                return End.Objects != Objects ? $"it has {Objects} objects instead of {End.Objects}"
-                    : !End.Digest.Span.SequenceEqual(Digest()) ? "its digest does not match its objects"
-                    : null;
+                if (End.Objects != Objects)
+                {
+                    return $"it has {Objects} objects instead of {End.Objects}";
+                }
+
+                if (!End.Digest.Span.SequenceEqual(Digest()))
+                {
+                    return "its digest does not match its objects";
+                }
+
+                return null;
             default:
                 return "it has a part of an unknown kind";
         }

@@ -24,7 +24,11 @@ public abstract class ObjectOperations<T, TFilters>
 
     private readonly ObjectKind _kind;
 
-    private protected ObjectOperations(ApiCalls calls, ObjectKind kind) => (Calls, _kind) = (calls, kind);
+    private protected ObjectOperations(ApiCalls calls, ObjectKind kind)
+    {
+        Calls = calls;
+        _kind = kind;
+    }
 
     private protected ApiCalls Calls { get; }
 
@@ -142,10 +146,20 @@ public abstract class ObjectOperations<T, TFilters>
         async Task<WatchScope<T>> FindAsync(CancellationToken cancel)
         {
             string? id = reference is null ? null : (await ResolveAsync(reference, cancel)).Id;
-            IReadOnlyList<SelectBy> events =
-                id is not null ? [new SelectBy { Id = id }]
-                : namePrefix is { Length: > 0 } ? [new SelectBy { NamePrefix = namePrefix }]
-                : [];
+            IReadOnlyList<SelectBy> events;
+            if (id is not null)
+            {
+                events = [new SelectBy { Id = id }];
+            }
+            else if (namePrefix is { Length: > 0 })
+            {
+                events = [new SelectBy { NamePrefix = namePrefix }];
+            }
+            else
+            {
+                events = [];
+            }
+
             TFilters? filters = id is null ? null : WithIdPrefix(new TFilters(), id);
             return new WatchScope<T>(_kind, events, token => ListAsync(filters, token), namePrefix ?? "");
         }

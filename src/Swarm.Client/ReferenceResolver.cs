@@ -77,13 +77,15 @@ internal sealed class ReferenceResolver(ApiCalls calls)
         foreach (SecretReference secret in task.Container?.Secrets.Where(IsNamed) ?? [])
         {
             Secret found = await _secrets.ResolveLatestAsync(secret.SecretName, cancellationToken);
-            (secret.SecretId, secret.SecretName) = (found.Id, found.Spec.Annotations.Name);
+            secret.SecretId = found.Id;
+            secret.SecretName = found.Spec.Annotations.Name;
         }
 
         foreach (ConfigReference config in task.Container?.Configs.Where(IsNamed) ?? [])
         {
             Config found = await _configs.ResolveLatestAsync(config.ConfigName, cancellationToken);
-            (config.ConfigId, config.ConfigName) = (found.Id, found.Spec.Annotations.Name);
+            config.ConfigId = found.Id;
+            config.ConfigName = found.Spec.Annotations.Name;
         }
 
         foreach (ResourceReference reference in task.ResourceReferences.Where(IsNamed))

@@ -42,7 +42,8 @@ public sealed partial class SwarmClient : IAsyncDisposable
             invoker = invoker.Intercept(new CallTimeoutInterceptor(limit, time ?? TimeProvider.System));
         }
 
-        (Invoker, _time) = (invoker, time);
+        Invoker = invoker;
+        _time = time;
         var calls = new ApiCalls(invoker, time);
         Nodes = new NodeOperations(calls);
         Tasks = new TaskOperations(calls);

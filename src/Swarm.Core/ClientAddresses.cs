@@ -20,14 +20,20 @@ public static class ClientAddresses
     public const string Kept = "kept";
 
     /// <summary>Gets why addresses are translated for connections to the ports of a node, and to its tasks. Empty if they are kept.</summary>
-    public static string WhyTranslated(Node node) =>
-        node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? value) && value.Length > 0
-            ? value == Kept
-                ? ""
-                : value
-            : DockerWorkers.IsDockerEngine(node)
-                ? "a Docker Engine in swarm mode"
-                : "an older version";
+    public static string WhyTranslated(Node node)
+    {
+        if (node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? value) && value.Length > 0)
+        {
+            return value == Kept ? "" : value;
+        }
+
+        if (DockerWorkers.IsDockerEngine(node))
+        {
+            return "a Docker Engine in swarm mode";
+        }
+
+        return "an older version";
+    }
 
     /// <summary>Gets why the replies of a task may not leave through the network for published ports. Empty if they do.</summary>
     public static string WhyTranslated(ClusterTask task)

@@ -41,7 +41,10 @@ internal sealed class DashboardServer
 
     public DashboardServer(SwarmClient client, SwarmDashboardOptions options, LoadHistory load, TimeProvider time, ILogger logger)
     {
-        (_client, _load, _time, _logger) = (client, load, time, logger);
+        _client = client;
+        _load = load;
+        _time = time;
+        _logger = logger;
         _access = new DashboardAccess(options);
         _sessions = new ClientSessions(client, time);
         _streams = new StreamLimits(options, _sessions, time);
@@ -184,10 +187,20 @@ internal sealed class DashboardServer
         http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
         && hosts.All(static host => new HostString(host).Host != "*");
 
-    private static int GetNumber(HttpContext http, string name, int usual, int max) =>
-        http.Request.Query[name].ToString() is not { Length: > 0 } text ? usual
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max ? number
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number from 0 to {max}");
+    private static int GetNumber(HttpContext http, string name, int usual, int max)
+    {
+        if (http.Request.Query[name].ToString() is not { Length: > 0 } text)
+        {
+            return usual;
+        }
+
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max)
+        {
+            return number;
+        }
+
+        throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number from 0 to {max}");
+    }
 
     private static string GetId(HttpContext http) => (string)http.Request.RouteValues["id"]!;
 }

@@ -20,12 +20,17 @@ internal sealed class NodeContext
 
     public NodeContext(SwarmNodeOptions options, SwarmNodeDependencies dependencies)
     {
-        (_configured, _options, Dependencies) = (options, options, dependencies);
+        _configured = options;
+        _options = options;
+        Dependencies = dependencies;
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
         Mailbox = dependencies.Mailboxes.Create("node");
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
-        (JoinAddresses, JoinToken, UnlockKey) = (options.JoinAddresses, options.JoinToken, options.UnlockKey);
-        (IsDeclared, ForcesNewCluster) = (options.IsClusterDeclared, options.ForceNewCluster);
+        JoinAddresses = options.JoinAddresses;
+        JoinToken = options.JoinToken;
+        UnlockKey = options.UnlockKey;
+        IsDeclared = options.IsClusterDeclared;
+        ForcesNewCluster = options.ForceNewCluster;
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
         Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
     }
@@ -149,7 +154,9 @@ internal sealed class NodeContext
         if (Dependencies.Identity.LoadAddresses() is { } saved)
         {
             SwarmNodeOptions options = _options.Copy();
-            (options.Listen, options.Advertise, options.DataPathAddress) = (saved.Listen, saved.Advertise, saved.DataPath);
+            options.Listen = saved.Listen;
+            options.Advertise = saved.Advertise;
+            options.DataPathAddress = saved.DataPath;
             _options = options;
         }
     }
@@ -164,9 +171,14 @@ internal sealed class NodeContext
     /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>
     public void ForgetCluster()
     {
-        (_credentials, _waitReason) = (new NodeCredentialsSource(), "");
-        (_options, ForcesNewCluster) = (_configured, false);
-        (IsDeclared, JoinAddresses, JoinToken, UnlockKey) = (false, [], "", "");
+        _credentials = new NodeCredentialsSource();
+        _waitReason = "";
+        _options = _configured;
+        ForcesNewCluster = false;
+        IsDeclared = false;
+        JoinAddresses = [];
+        JoinToken = "";
+        UnlockKey = "";
         Peers = null;
     }
 

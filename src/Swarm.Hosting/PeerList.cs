@@ -29,13 +29,24 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     public static void Validate(IReadOnlyList<string> peers)
     {
         string[] entries = [.. peers.Select(Normalize)];
-        string? problem =
-            entries.Length > SwarmNodeOptions.MaxManagers ? $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some"
-            : entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice
-                ? $"contains {twice.Key} twice. Remove one"
-            : entries is [var only] && FindLiteral(only) is not null
-                ? $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret"
-            : null;
+        string? problem;
+        if (entries.Length > SwarmNodeOptions.MaxManagers)
+        {
+            problem = $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some";
+        }
+        else if (entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice)
+        {
+            problem = $"contains {twice.Key} twice. Remove one";
+        }
+        else if (entries is [var only] && FindLiteral(only) is not null)
+        {
+            problem = $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret";
+        }
+        else
+        {
+            problem = null;
+        }
+
         if (problem is not null)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"SwarmNodeOptions.Peers {problem}.");
@@ -94,11 +105,24 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         // The own name also resolves to addresses that no peer can reach, such as 127.0.0.1. So the other peers decide about the family.
         IPAddress[] others = [.. found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses)];
         bool isIPv6 = (others.Length > 0 ? others : addresses) is { Length: > 0 } known && Array.TrueForAll(known, IsIPv6);
-        string listen =
-            options.HasListenPort ? options.Listen
-            : options.Advertise.Length == 0 && FindLiteral(entry) is { } literal ? new IPEndPoint(literal, port).ToString()
-            : isIPv6 || addresses.Any(IsIPv6) ? $"[::]:{port}"
-            : $"0.0.0.0:{port}";
+        string listen;
+        if (options.HasListenPort)
+        {
+            listen = options.Listen;
+        }
+        else if (options.Advertise.Length == 0 && FindLiteral(entry) is { } literal)
+        {
+            listen = new IPEndPoint(literal, port).ToString();
+        }
+        else if (isIPv6 || addresses.Any(IsIPv6))
+        {
+            listen = $"[::]:{port}";
+        }
+        else
+        {
+            listen = $"0.0.0.0:{port}";
+        }
+
         if (options.Advertise.Length > 0 || !NodeAddresses.IsWildcard(RpcAddress.ParseListen(listen).Address))
         {
             return new OwnPeer(entry, listen, options.Advertise);
@@ -115,10 +139,20 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 
     private static bool IsOwn(string entry, IPAddress[] addresses, SwarmNodeOptions options, Lazy<IPAddress[]> local)
     {
-        string configured =
-            options.Advertise.Length > 0 ? options.Advertise
-            : options.HasListenPort ? options.Listen
-            : "";
+        string configured;
+        if (options.Advertise.Length > 0)
+        {
+            configured = options.Advertise;
+        }
+        else if (options.HasListenPort)
+        {
+            configured = options.Listen;
+        }
+        else
+        {
+            configured = "";
+        }
+
         if (configured.Length > 0 && PortOf(configured) != PortOf(entry))
         {
             return false;
@@ -170,10 +204,15 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 
     private static int PortOf(string entry) => int.Parse(entry.AsSpan(entry.LastIndexOf(':') + 1), provider: null);
 
-    private static IPAddress? FindLiteral(string entry) =>
-        HostOf(entry) == "localhost" ? IPAddress.Loopback
-        : IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address
-        : null;
+    private static IPAddress? FindLiteral(string entry)
+    {
+        if (HostOf(entry) == "localhost")
+        {
+            return IPAddress.Loopback;
+        }
+
+        return IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address : null;
+    }
 
     // A machine with both kinds of addresses must count once. So IPv6 addresses count only if there are no others.
     private async Task<IPAddress[]> ResolveAsync(string entry, CancellationToken cancellationToken)

@@ -219,7 +219,8 @@ public sealed class SwarmNode : IAsyncDisposable
                 }
 
                 isEntering = true;
-                (_context.Options, _context.ForcesNewCluster) = (options, true);
+                _context.Options = options;
+                _context.ForcesNewCluster = true;
                 await EnterInMailboxAsync(EntryKind.None, cancellationToken);
             }
             catch when (!isEntering || _life.State != SwarmNodeState.Locked)
@@ -275,7 +276,8 @@ public sealed class SwarmNode : IAsyncDisposable
             {
                 _context.ForgetCluster();
                 _context.Options = _context.CreateOptions(configure);
-                (_context.JoinAddresses, _context.JoinToken) = ([manager], token);
+                _context.JoinAddresses = [manager];
+                _context.JoinToken = token;
             },
             cancellationToken
         );

@@ -137,11 +137,20 @@ public sealed class SwarmNodeOptions
     /// <remarks>Each node that can join the cluster can then become a manager. So protect the token for workers like the token for managers.</remarks>
     public int? Managers
     {
-        get =>
-            _hasManagers ? field
-            : Peers.Count > 0 ? 3
-            : null;
-        set => (field, _hasManagers) = (value, true);
+        get
+        {
+            if (_hasManagers)
+            {
+                return field;
+            }
+
+            return Peers.Count > 0 ? 3 : null;
+        }
+        set
+        {
+            field = value;
+            _hasManagers = true;
+        }
     }
 
     /// <summary>Gets or sets the path of the control socket of a manager. Empty: no socket. A worker has no control socket.</summary>

@@ -30,8 +30,10 @@ public sealed class LeaderRoute : IAsyncDisposable
 
     internal LeaderRoute(LeaderState state, IRpcConnection? connection)
     {
-        (State, _connection) = (state, connection);
-        (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
+        State = state;
+        _connection = connection;
+        StreamsEnd = _streams.Token;
+        CallsEnd = _calls.Token;
     }
 
     internal LeaderState State { get; }

@@ -7,14 +7,22 @@ namespace Swarm.Raft.Hosting;
 internal static class GroupErrors
 {
     /// <summary>Returns what the user must do after an error that stopped a member.</summary>
-    internal static string GetAdvice(Exception failure, bool isInApply, string directory) =>
-        failure is RaftStateException
-            ? $"If a majority of the other members is healthy, delete the directory '{directory}' and start this program again. "
-                + "It then returns as a new member and receives the state."
-        : isInApply
-            ? "The state machine has thrown this exception. The command stays in the log, so each member stops at it, also after a restart. "
-                + "Change Apply so that it handles this command, then start the new program on all members."
-        : "Correct the cause, then start this program again.";
+    internal static string GetAdvice(Exception failure, bool isInApply, string directory)
+    {
+        if (failure is RaftStateException)
+        {
+            return $"If a majority of the other members is healthy, delete the directory '{directory}' and start this program again. "
+                + "It then returns as a new member and receives the state.";
+        }
+
+        if (isInApply)
+        {
+            return "The state machine has thrown this exception. The command stays in the log, so each member stops at it, also after a restart. "
+                + "Change Apply so that it handles this command, then start the new program on all members.";
+        }
+
+        return "Correct the cause, then start this program again.";
+    }
 
     /// <summary>Says why a member with an empty directory has not started yet, and what to do.</summary>
     internal static string DescribeStart(RaftGroupOptions options, MemberStart start)

@@ -59,7 +59,8 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
         var members = new ReportedMember[from.ReadCount(13)];
         for (int i = 0; i < members.Length; i++)
         {
-            (ulong id, byte votes) = (from.ReadUInt64(), from.ReadByte());
+            ulong id = from.ReadUInt64();
+            byte votes = from.ReadByte();
             members[i] = new ReportedMember(id, (votes & 1) != 0, Encoding.UTF8.GetString(from.ReadBytes().Span), (votes & 2) != 0);
         }
 

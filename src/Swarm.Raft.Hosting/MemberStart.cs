@@ -31,7 +31,9 @@ internal sealed class MemberStart
     /// <param name="random">Makes random numbers.</param>
     internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, DirectoryRecord? record, Func<ulong> random)
     {
-        (_id, _joins, _random) = (id, joins, random);
+        _id = id;
+        _joins = joins;
+        _random = random;
         _configured = new SortedDictionary<ulong, string>(configured.ToDictionary());
         _address = _configured.GetValueOrDefault(id, "");
         _configured[id] = _address;
@@ -169,10 +171,20 @@ internal sealed class MemberStart
         bool isAccepted = true;
         foreach ((ulong id, string address) in _configured)
         {
-            DirectoryRecord? record =
-                id == _id ? Record
-                : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record
-                : null;
+            DirectoryRecord? record;
+            if (id == _id)
+            {
+                record = Record;
+            }
+            else if (_reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id)
+            {
+                record = r.Record;
+            }
+            else
+            {
+                record = null;
+            }
+
             if (record is null)
             {
                 return;
@@ -200,7 +212,11 @@ internal sealed class MemberStart
         }
     }
 
-    private void Change(DirectoryRecord record) => (Record, Version) = (record, Version + 1);
+    private void Change(DirectoryRecord record)
+    {
+        Record = record;
+        Version++;
+    }
 
     // Numbers with 52 bits have no collisions in practice, differ from all configured ids, and are exact in JSON.
     private ulong NextNumber() => (_random() >> 13) | MinNumber;

@@ -36,7 +36,10 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(stateMachine);
         options.Validate();
         options.Node.Group = name;
-        (Name, _options, StateMachine, _logger) = (name, options, stateMachine, logger ?? NullLogger.Instance);
+        Name = name;
+        _options = options;
+        StateMachine = stateMachine;
+        _logger = logger ?? NullLogger.Instance;
         _machine = new GroupMachine(stateMachine, OnMembersChanged);
     }
 
@@ -178,10 +181,17 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
         }
 
         ulong[] missing = [.. (_transport?.GetUnreachableMembers() ?? []).Intersect(Members.Keys)];
-        return Leader == 0 ? HealthCheckResult.Degraded(GroupErrors.DescribeNoLeader(Name, Members.Keys, missing))
-            : missing.Length > 0
-                ? HealthCheckResult.Degraded($"These members of the Raft group '{Name}' cannot be reached: {string.Join(", ", missing)}.")
-            : HealthCheckResult.Healthy();
+        if (Leader == 0)
+        {
+            return HealthCheckResult.Degraded(GroupErrors.DescribeNoLeader(Name, Members.Keys, missing));
+        }
+
+        if (missing.Length > 0)
+        {
+            return HealthCheckResult.Degraded($"These members of the Raft group '{Name}' cannot be reached: {string.Join(", ", missing)}.");
+        }
+
+        return HealthCheckResult.Healthy();
     }
 
     private string GetAdvice(Exception failure) =>

@@ -9,7 +9,11 @@ namespace Swarm.Raft.Hosting;
 /// </summary>
 public sealed class RaftGroupBuilder
 {
-    internal RaftGroupBuilder(IServiceCollection services, string name) => (Services, Name) = (services, name);
+    internal RaftGroupBuilder(IServiceCollection services, string name)
+    {
+        Services = services;
+        Name = name;
+    }
 
     /// <summary>Gets the services of the host program.</summary>
     public IServiceCollection Services { get; }

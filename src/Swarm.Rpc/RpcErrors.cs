@@ -112,14 +112,25 @@ public static class RpcErrors
         }
 
         string? named = error.Trailers.GetValue(CodeTrailer);
-        SwarmErrorCode code =
+        SwarmErrorCode code;
+        if (
             named is not null
             && Enum.TryParse(named, out SwarmErrorCode exact)
             && Enum.IsDefined(exact)
             && ToStatusCode(exact) == error.StatusCode
-                ? exact
-            : error.StatusCode == StatusCode.Internal && IsGracefulClose(error.Status) ? SwarmErrorCode.Unavailable
-            : ToErrorCode(error.StatusCode);
+        )
+        {
+            code = exact;
+        }
+        else if (error.StatusCode == StatusCode.Internal && IsGracefulClose(error.Status))
+        {
+            code = SwarmErrorCode.Unavailable;
+        }
+        else
+        {
+            code = ToErrorCode(error.StatusCode);
+        }
+
         string[] reason = error.Trailers.GetValue(ReasonTrailer)?.Split(',') ?? [];
         return new SwarmException(code, ForeignText.Clean(GetMessage(error.Status)), error)
         {

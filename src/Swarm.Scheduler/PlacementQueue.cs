@@ -192,7 +192,8 @@ public sealed class PlacementQueue
         if (!DelaysRefresh || now >= NextRefresh)
         {
             // The count ends the updates, also if nodes change before each run.
-            (_refreshesLeft, NextRefresh) = (_pending.Waiting.Count, null);
+            _refreshesLeft = _pending.Waiting.Count;
+            NextRefresh = null;
         }
 
         for (int i = 0; i < _options.RefreshesPerRun && _refreshesLeft > 0 && _pending.Waiting.Outdated is { } group; i++, _refreshesLeft--)
@@ -205,7 +206,8 @@ public sealed class PlacementQueue
 
         if (_pending.Waiting.Outdated is null)
         {
-            (_refreshesLeft, NextRefresh) = (0, null);
+            _refreshesLeft = 0;
+            NextRefresh = null;
             return false;
         }
 

@@ -110,10 +110,20 @@ public sealed class TaskPlacer
         var context = new PlacementContext(first, Objects);
         var group = new GroupContext(Nodes, Plugins, context, now);
         IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);
-        ICandidates candidates =
-            only is not null ? group.Rank([], only)
-            : labels.Count > 0 ? new PreferenceTree(group, labels)
-            : group.Rank(CandidateOrder.Of(group), []);
+        ICandidates candidates;
+        if (only is not null)
+        {
+            candidates = group.Rank([], only);
+        }
+        else if (labels.Count > 0)
+        {
+            candidates = new PreferenceTree(group, labels);
+        }
+        else
+        {
+            candidates = group.Rank(CandidateOrder.Of(group), []);
+        }
+
         ClusterTask task = first;
         while (true)
         {

@@ -129,10 +129,20 @@ public sealed class StoreView : StoreReader
         {
             foreach ((IdKey _, IStoreObject? old, IStoreObject? current) in TreeComparison.Compare(before.Objects, after.Objects))
             {
-                ChangeAction action =
-                    old is null ? ChangeAction.Create
-                    : current is null ? ChangeAction.Remove
-                    : ChangeAction.Update;
+                ChangeAction action;
+                if (old is null)
+                {
+                    action = ChangeAction.Create;
+                }
+                else if (current is null)
+                {
+                    action = ChangeAction.Remove;
+                }
+                else
+                {
+                    action = ChangeAction.Update;
+                }
+
                 yield return new(action, old, current);
             }
         }

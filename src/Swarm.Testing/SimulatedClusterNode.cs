@@ -9,7 +9,11 @@ namespace Swarm.Testing;
 /// <summary>A node of a <see cref="SimulatedCluster"/>, with the data that survives a crash.</summary>
 public sealed class SimulatedClusterNode
 {
-    internal SimulatedClusterNode(int index) => (Name, Address) = ($"node-{index + 1}", $"10.0.{index / 250}.{(index % 250) + 1}:4242");
+    internal SimulatedClusterNode(int index)
+    {
+        Name = $"node-{index + 1}";
+        Address = $"10.0.{index / 250}.{(index % 250) + 1}:4242";
+    }
 
     /// <summary>Gets the name of the node.</summary>
     public string Name { get; }

@@ -48,12 +48,18 @@ public sealed class TestClusterNode
 
     internal InMemoryTaskStateStore Tasks { get; } = new();
 
-    internal void Started(SwarmNode node, TestNodeProcess process, TestNodeProgram? program) =>
-        (Node, Process, Program) = (node, process, program);
+    internal void Started(SwarmNode node, TestNodeProcess process, TestNodeProgram? program)
+    {
+        Node = node;
+        Process = process;
+        Program = program;
+    }
 
     internal void Stopped()
     {
         _id = Id;
-        (Node, Process, Program) = (null, null, null);
+        Node = null;
+        Process = null;
+        Program = null;
     }
 }

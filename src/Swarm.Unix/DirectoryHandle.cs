@@ -17,7 +17,11 @@ public sealed class DirectoryHandle : IDisposable
     private readonly SafeFileHandle _handle;
     private readonly string _path;
 
-    private DirectoryHandle(SafeFileHandle handle, string path) => (_handle, _path) = (handle, path);
+    private DirectoryHandle(SafeFileHandle handle, string path)
+    {
+        _handle = handle;
+        _path = path;
+    }
 
     /// <summary>Gets the current owner, permissions and inode of the directory.</summary>
     public FileStatus Status => FileStatus.Get(_handle);

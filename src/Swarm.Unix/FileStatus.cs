@@ -101,10 +101,21 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
     private static FileKind Guess(string path)
     {
         var file = new FileInfo(path);
-        return Directory.Exists(path) ? FileKind.Directory
-            : !file.Exists ? FileKind.None
-            : file.LinkTarget is not null ? FileKind.Link
-            : file.Length > 0 ? FileKind.Regular
-            : FileKind.Socket;
+        if (Directory.Exists(path))
+        {
+            return FileKind.Directory;
+        }
+
+        if (!file.Exists)
+        {
+            return FileKind.None;
+        }
+
+        if (file.LinkTarget is not null)
+        {
+            return FileKind.Link;
+        }
+
+        return file.Length > 0 ? FileKind.Regular : FileKind.Socket;
     }
 }

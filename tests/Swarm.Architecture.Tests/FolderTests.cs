@@ -45,7 +45,9 @@ public sealed class FolderTests
         "Swarm.Gateway",
         "Swarm.Networking",
         "Swarm.Raft",
-        "Swarm.Scheduler", "Swarm.Store", ];
+        "Swarm.Scheduler",
+        "Swarm.Store",
+    ];
 
     // Each of these packages is one topic. Its folders use each other freely, like the folders inside a topic of another package.
     private static readonly string[] SingleTopics = ["Swarm.Agent.Networking", "Swarm.Compose", "Swarm.Runtime.Process"];
@@ -72,7 +74,9 @@ public sealed class FolderTests
     [Fact]
     public void ListedPackagesAndFolders_Exist() =>
         AssertNone(
-            Layered.Concat(SingleTopics).Except(FoldersIn(""))
+            Layered
+                .Concat(SingleTopics)
+                .Except(FoldersIn(""))
                 .Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key))))
         );
 

@@ -16,7 +16,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.Agent"] = @"^I am hello\.1\.",
         ["Swarm.Api"] = "^web: from 3 to 5\nread-only clients may send it: False$",
         ["Swarm.Client"] = "^5/5$",
-        ["Swarm.Compose"] = "^shop_web runs$",
+        ["Swarm.Compose"] = "^shop_web is deployed$",
         ["Swarm.Core"] = "^web reserves 536870912 bytes\nweb 80/Tcp\ndns 53/Udp$",
         ["Swarm.Dashboard"] = "^Open http://localhost:5000/swarm/.*#.+\nlistens$",
         ["Swarm.EngineApi"] = "^listens$",
@@ -37,7 +37,8 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
     };
 
     // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests the example that needs an engine.
-    private static readonly string[] NotHere = ["Swarm.Api.Generators", "Swarm.Aspire", "Swarm.Runtime.Docker"];
+    // The example of Swarm.Agent.Networking would change the network of this machine, so it is only compiled.
+    private static readonly string[] NotHere = ["Swarm.Agent.Networking", "Swarm.Api.Generators", "Swarm.Aspire", "Swarm.Runtime.Docker"];
 
     private readonly string _home = Directory.CreateTempSubdirectory("readme-").FullName;
 
@@ -109,6 +110,8 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
             (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
             (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
             ("node.IsClusterOptional = true", $"(node.IsClusterOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
+            // This cluster runs no containers.
+            ("await deployment.WaitAsync();", ""),
             ("Console.ReadLine();", WaitFor("I am ")),
             (
                 "await builder.Build().RunAsync();",

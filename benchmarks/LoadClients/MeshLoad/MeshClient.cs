@@ -68,9 +68,12 @@ internal static class MeshClient
         double seconds = watch.Elapsed.TotalSeconds;
         await results.WaitAsync();
         results.Print(seconds);
-        return results.Failed > 0 ? 1
-            : started < seconds * rate * MinShare ? 3
-            : 0;
+        if (results.Failed > 0)
+        {
+            return 1;
+        }
+
+        return started < seconds * rate * MinShare ? 3 : 0;
     }
 
     private static TimeSpan GetTime(string variable, double seconds) =>

@@ -152,8 +152,11 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         await WaitForQuietAsync(() => CountCopies(select()) is > 0 and < Copies);
         int killed = select();
         int lost = CountCopies(killed);
-        (string role, bool wasHolder, TimeSpan start) = (_roles[killed], _holder == killed, _clock.Elapsed);
-        (_failures, _lastFailure) = (0, start);
+        string role = _roles[killed];
+        bool wasHolder = _holder == killed;
+        TimeSpan start = _clock.Elapsed;
+        _failures = 0;
+        _lastFailure = start;
         await KillAsync(killed);
         await ReadUntilAsync("the copies run elsewhere", () => _now > start && !_copies.ContainsValue(killed));
         TimeSpan copies = _now - start;
@@ -265,10 +268,12 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         switch (words)
         {
             case ["copy", string slot, ..]:
-                (_copies[slot], _lastStart) = (host, _now);
+                _copies[slot] = host;
+                _lastStart = _now;
                 break;
             case ["term", ..]:
-                (_holder, _lastStart) = (host, _now);
+                _holder = host;
+                _lastStart = _now;
                 break;
             case ["call", string status, _, string role]:
                 _lastStart = _roles[host].Length == 0 ? _now : _lastStart;

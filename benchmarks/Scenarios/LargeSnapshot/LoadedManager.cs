@@ -18,7 +18,11 @@ internal sealed class LoadedManager : IAsyncDisposable
     private readonly NodeStateDirectory _directory;
     private readonly SwarmNode _node;
 
-    private LoadedManager(NodeStateDirectory directory, SwarmNode node) => (_directory, _node) = (directory, node);
+    private LoadedManager(NodeStateDirectory directory, SwarmNode node)
+    {
+        _directory = directory;
+        _node = node;
+    }
 
     public StoreWriter Writer => _node.Manager!.Writer;
 

@@ -44,7 +44,9 @@ internal static class Throughput
                 }
             }
 
-            var (direct, overlay, service) = (new List<double>(), new List<double>(), new List<double>());
+            var direct = new List<double>();
+            var overlay = new List<double>();
+            var service = new List<double>();
             for (int round = 0; round < rounds; round++)
             {
                 direct.Add(await SendAsync(hosts[0], hosts[1], Host(1)));

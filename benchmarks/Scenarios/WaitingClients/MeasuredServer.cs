@@ -26,8 +26,13 @@ internal sealed class MeasuredServer : IAsyncDisposable
     private double _seconds;
     private double _processorSeconds;
 
-    private MeasuredServer(string name, string socket, Process process, string? directory) =>
-        (_name, _socket, _process, _directory) = (name, socket, process, directory);
+    private MeasuredServer(string name, string socket, Process process, string? directory)
+    {
+        _name = name;
+        _socket = socket;
+        _process = process;
+        _directory = directory;
+    }
 
     /// <summary>Starts swarmd in the network of an engine.</summary>
     public static MeasuredServer StartSwarmd(string program, PrivateEngine engine)
@@ -95,7 +100,8 @@ internal sealed class MeasuredServer : IAsyncDisposable
     public void Reset()
     {
         _times.Clear();
-        (_seconds, _processorSeconds) = (0, 0);
+        _seconds = 0;
+        _processorSeconds = 0;
     }
 
     /// <summary>Creates a row with the results.</summary>

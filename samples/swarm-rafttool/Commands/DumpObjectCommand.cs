@@ -44,7 +44,8 @@ internal static class DumpObjectCommand
                     SwarmErrorCode.InvalidArgument,
                     $"unknown type '{kind}'. Use one of these types: {string.Join(", ", Kinds.Keys)}"
                 );
-            (string? wantedId, string? wantedName) = (flags.GetValue(id), flags.GetValue(name));
+            string? wantedId = flags.GetValue(id);
+            string? wantedName = flags.GetValue(name);
             IStoreObject[] found =
             [
                 .. all(manager.Replay())

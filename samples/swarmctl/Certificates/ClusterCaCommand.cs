@@ -52,7 +52,8 @@ internal static class ClusterCaCommand
                 bool isExternalSet = run.Result.IsSet(external);
                 if (isRotating || isExternalSet || run.Get(expiry) is not null)
                 {
-                    (ByteString newCertificate, ByteString newKey) = (Read(run.Get(certificate)), Read(run.Get(key)));
+                    ByteString newCertificate = Read(run.Get(certificate));
+                    ByteString newKey = Read(run.Get(key));
                     ExternalCA[] authorities =
                     [
                         .. (run.Get(external) ?? []).Select(static text => ExternalCaText.Parse(text, File.ReadAllText)),
@@ -65,7 +66,8 @@ internal static class ClusterCaCommand
                             if (isRotating)
                             {
                                 config.ForceRotate++;
-                                (config.SigningCaCert, config.SigningCaKey) = (newCertificate, newKey);
+                                config.SigningCaCert = newCertificate;
+                                config.SigningCaKey = newKey;
                             }
 
                             if (isExternalSet)

@@ -83,10 +83,20 @@ internal static class ClientCommands
         });
     }
 
-    private static string Remaining(Timestamp? end, DateTimeOffset now) =>
-        end.ToTime() is not { } time ? ""
-        : time <= now ? "expired"
-        : "in " + Human.FormatDuration(time - now).ToLowerInvariant();
+    private static string Remaining(Timestamp? end, DateTimeOffset now)
+    {
+        if (end.ToTime() is not { } time)
+        {
+            return "";
+        }
+
+        if (time <= now)
+        {
+            return "expired";
+        }
+
+        return "in " + Human.FormatDuration(time - now).ToLowerInvariant();
+    }
 
     // Certificates are usually valid for days, and other durations have no unit for them.
 }

@@ -41,7 +41,8 @@ internal sealed class CommandPosition
             }
             else if (_arguments == 0 && FindCommand(word) is { } subcommand)
             {
-                (Command, last) = (subcommand, null);
+                Command = subcommand;
+                last = null;
             }
             else
             {
@@ -77,10 +78,20 @@ internal sealed class CommandPosition
 
             // The last argument can have several values.
             IList<Argument> arguments = Command.Arguments;
-            Argument? argument =
-                _arguments < arguments.Count ? arguments[_arguments]
-                : arguments.Count > 0 && arguments[^1].Arity.MaximumNumberOfValues > 1 ? arguments[^1]
-                : null;
+            Argument? argument;
+            if (_arguments < arguments.Count)
+            {
+                argument = arguments[_arguments];
+            }
+            else if (arguments.Count > 0 && arguments[^1].Arity.MaximumNumberOfValues > 1)
+            {
+                argument = arguments[^1];
+            }
+            else
+            {
+                argument = null;
+            }
+
             return argument?.Name ?? "";
         }
     }
@@ -103,10 +114,17 @@ internal sealed class CommandPosition
             return _option.GetCompletions(CompletionContext.Empty).Select(static c => new CompletionWord(c.Label, ""));
         }
 
-        return start.StartsWith('-') && !_hasOnlyArguments
-                ? Options.Where(static o => !o.Hidden).Select(static o => new CompletionWord(o.Name, o.Description ?? ""))
-            : _arguments > 0 ? []
-            : Command.Subcommands.Where(static c => !c.Hidden).Select(static c => new CompletionWord(c.Name, c.Description ?? ""));
+        if (start.StartsWith('-') && !_hasOnlyArguments)
+        {
+            return Options.Where(static o => !o.Hidden).Select(static o => new CompletionWord(o.Name, o.Description ?? ""));
+        }
+
+        if (_arguments > 0)
+        {
+            return [];
+        }
+
+        return Command.Subcommands.Where(static c => !c.Hidden).Select(static c => new CompletionWord(c.Name, c.Description ?? ""));
     }
 
     private static bool HasValue(Option option) =>

@@ -85,12 +85,25 @@ internal static class HostCommands
         }
     }
 
-    private static string Describe(HostStatus host, DateTimeOffset now) =>
-        host.Source == Source.None ? "none"
-        : host.ExpiresAt.ToTime() is not { } end ? (host.Problem.Length > 0 ? "missing" : "requested")
-        : end <= now ? "expired"
-        : host.Source == Source.Own ? "own"
-        : "issued";
+    private static string Describe(HostStatus host, DateTimeOffset now)
+    {
+        if (host.Source == Source.None)
+        {
+            return "none";
+        }
+
+        if (host.ExpiresAt.ToTime() is not { } end)
+        {
+            return host.Problem.Length > 0 ? "missing" : "requested";
+        }
+
+        if (end <= now)
+        {
+            return "expired";
+        }
+
+        return host.Source == Source.Own ? "own" : "issued";
+    }
 
     private static string Format(Timestamp? time) =>
         time.ToTime()?.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "";

@@ -12,7 +12,12 @@ internal sealed class NodeImageResults
     private readonly Names _names;
     private readonly SortedSet<string> _failed = new(StringComparer.Ordinal);
 
-    private NodeImageResults(Invocation run, Names names, IReadOnlyList<string> ids) => (_run, _names, Ids) = (run, names, ids);
+    private NodeImageResults(Invocation run, Names names, IReadOnlyList<string> ids)
+    {
+        _run = run;
+        _names = names;
+        Ids = ids;
+    }
 
     /// <summary>Gets the ids of the selected nodes. Empty for all nodes that run containers.</summary>
     public IReadOnlyList<string> Ids { get; }

@@ -59,11 +59,20 @@ internal static class NodeFields
     /// <summary>Gets the status of a node as a manager.</summary>
     /// <param name="node">The node.</param>
     /// <returns>JOINING until the manager can vote. Empty for a worker.</returns>
-    public static string GetManagerStatus(Node node) =>
-        node.ManagerStatus is { Reachability: not RaftMemberStatus.Types.Reachability.Unknown } status ? Wire.Name(status.Reachability)
-        : node.Spec?.DesiredRole == NodeRole.Manager ? "JOINING"
-        : node.ManagerStatus is null ? ""
-        : "LEAVING";
+    public static string GetManagerStatus(Node node)
+    {
+        if (node.ManagerStatus is { Reachability: not RaftMemberStatus.Types.Reachability.Unknown } status)
+        {
+            return Wire.Name(status.Reachability);
+        }
+
+        if (node.Spec?.DesiredRole == NodeRole.Manager)
+        {
+            return "JOINING";
+        }
+
+        return node.ManagerStatus is null ? "" : "LEAVING";
+    }
 
     private static void Engine(FieldList fields, EngineDescription? engine)
     {

@@ -164,10 +164,20 @@ internal sealed class WaitFlags
         }
     }
 
-    private Task<T> ReportAsync<T>(Invocation run, string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) =>
-        run.Get(_quiet) ? wait(null)
-        : run.Cli.IsLive ? LiveAsync(serviceIds, wait)
-        : wait(new Reporter<ServiceProgress>(p => run.Output.WriteLine(Line(p))));
+    private Task<T> ReportAsync<T>(Invocation run, string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait)
+    {
+        if (run.Get(_quiet))
+        {
+            return wait(null);
+        }
+
+        if (run.Cli.IsLive)
+        {
+            return LiveAsync(serviceIds, wait);
+        }
+
+        return wait(new Reporter<ServiceProgress>(p => run.Output.WriteLine(Line(p))));
+    }
 
     private static Task<T> LiveAsync<T>(string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) =>
         AnsiConsole

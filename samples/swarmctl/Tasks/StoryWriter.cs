@@ -175,9 +175,17 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     private string KeyOf(SlotStory story)
     {
         string[] texts = [story.Summary, .. story.Obstacles.Select(static o => o.Text), .. story.Attempts.Select(static a => a.Text)];
-        return all ? story.Name
-            : story is { Condition: SlotCondition.Running or SlotCondition.Completed, Attempts.Count: 0 } ? story.Condition.ToString()
-            : string.Join('\n', texts);
+        if (all)
+        {
+            return story.Name;
+        }
+
+        if (story is { Condition: SlotCondition.Running or SlotCondition.Completed, Attempts.Count: 0 })
+        {
+            return story.Condition.ToString();
+        }
+
+        return string.Join('\n', texts);
     }
 
     private void WriteSchedule(ScheduleStatus schedule)

@@ -47,9 +47,18 @@ internal static class VolumeFields
     /// <summary>Gets the status of a volume in one word.</summary>
     /// <param name="volume">The volume.</param>
     /// <returns>The word.</returns>
-    public static string StatusOf(Volume volume) =>
-        volume.PendingDelete ? "DELETING"
-        : !volume.IsCreated() ? "CREATING"
-        : volume.PublishStatus.Count > 0 ? "IN USE"
-        : "CREATED";
+    public static string StatusOf(Volume volume)
+    {
+        if (volume.PendingDelete)
+        {
+            return "DELETING";
+        }
+
+        if (!volume.IsCreated())
+        {
+            return "CREATING";
+        }
+
+        return volume.PublishStatus.Count > 0 ? "IN USE" : "CREATED";
+    }
 }

@@ -21,7 +21,8 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
 
     private DashboardListener(DashboardSettings settings, SwarmDashboardLinks links, SwarmClient client, ILoggerFactory loggers)
     {
-        (_settings, _logger) = (settings, loggers.CreateLogger<DashboardListener>());
+        _settings = settings;
+        _logger = loggers.CreateLogger<DashboardListener>();
         App = Build(settings, links, client, loggers);
     }
 
@@ -79,7 +80,11 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
                     listen.UseConnectionLimit();
                     if (settings.Certificates is { } certificates)
                     {
-                        listen.UseHttps(https => (https.ServerCertificate, https.ServerCertificateChain) = (certificates[0], certificates));
+                        listen.UseHttps(https =>
+                        {
+                            https.ServerCertificate = certificates[0];
+                            https.ServerCertificateChain = certificates;
+                        });
                     }
                 });
             });

@@ -47,7 +47,8 @@ internal sealed class ApiCertificates
     /// <summary>Configures a server.</summary>
     public void Apply(HttpsConnectionAdapterOptions https)
     {
-        (https.ServerCertificate, https.ServerCertificateChain) = (_own, _chain);
+        https.ServerCertificate = _own;
+        https.ServerCertificateChain = _chain;
         https.SslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);

@@ -31,7 +31,8 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
         Action<WebApplication> map
     )
     {
-        (_settings, _logger) = (settings, loggers.CreateLogger<DockerApiListener>());
+        _settings = settings;
+        _logger = loggers.CreateLogger<DockerApiListener>();
         App = Build(settings, loggers, addServices, _started.Task);
         map(App);
     }
@@ -67,7 +68,11 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
         WebApplicationBuilder builder = CreateBuilder();
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRouting();
-        builder.Services.Configure<DockerEngineApiOptions>(api => (api.Engine, api.SocketGroup) = (settings.Engine, settings.Group));
+        builder.Services.Configure<DockerEngineApiOptions>(api =>
+        {
+            api.Engine = settings.Engine;
+            api.SocketGroup = settings.Group;
+        });
         addServices(builder.Services);
         builder
             .WebHost.UseKestrelCore()

@@ -75,10 +75,20 @@ internal static class StandaloneFlags
 
     private static Uri ParseEngine(string text)
     {
-        string address =
-            text.StartsWith('/') ? $"unix://{text}"
-            : text.Contains("://", StringComparison.Ordinal) ? text
-            : $"tcp://{text}";
+        string address;
+        if (text.StartsWith('/'))
+        {
+            address = $"unix://{text}";
+        }
+        else if (text.Contains("://", StringComparison.Ordinal))
+        {
+            address = text;
+        }
+        else
+        {
+            address = $"tcp://{text}";
+        }
+
         return Uri.TryCreate(address, UriKind.Absolute, out Uri? engine)
             ? engine
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"-H '{text}' must be tcp://HOST:PORT or unix:///PATH");

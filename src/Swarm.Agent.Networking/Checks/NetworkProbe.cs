@@ -93,9 +93,21 @@ internal sealed class NetworkProbe : IDisposable
             TaskScheduler.Default
         );
         string largest = path.LargestPacket.ToString(CultureInfo.InvariantCulture);
-        return path.LinkMtu == 0 ? new NetworkCheckResult(check, "", "the task has no route to it")
-            : path.LargestPacket == 0 ? new NetworkCheckResult(check, "", "no response")
-            : path.LargestPacket < path.LinkMtu ? new NetworkCheckResult(check, largest, $"packets of more than {largest} bytes are lost")
-            : new NetworkCheckResult(check, largest, "");
+        if (path.LinkMtu == 0)
+        {
+            return new NetworkCheckResult(check, "", "the task has no route to it");
+        }
+
+        if (path.LargestPacket == 0)
+        {
+            return new NetworkCheckResult(check, "", "no response");
+        }
+
+        if (path.LargestPacket < path.LinkMtu)
+        {
+            return new NetworkCheckResult(check, largest, $"packets of more than {largest} bytes are lost");
+        }
+
+        return new NetworkCheckResult(check, largest, "");
     }
 }

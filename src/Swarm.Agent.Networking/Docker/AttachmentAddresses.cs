@@ -38,7 +38,11 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     /// <param name="logger">Receives errors.</param>
     public AttachmentAddresses(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
     {
-        (_host, _used, _limit, _time, _logger) = (host, used, limit, time, logger);
+        _host = host;
+        _used = used;
+        _limit = limit;
+        _time = time;
+        _logger = logger;
         _loop = ReturnAsync(_stop.Token);
     }
 

@@ -236,11 +236,20 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
                 .Select(static b => b.ToString("x2", CultureInfo.InvariantCulture))
         );
 
-    private AddressHolder? FindHolder(string networkId, IPAddress address, IReadOnlyList<NetworkTask> tasks) =>
-        _holders.TryGetValue((networkId, address), out AddressHolder? holder) ? holder
-        : tasks.FirstOrDefault(t => t.Networks.Any(n => n.NetworkId == networkId && HasAddress(n, address))) is { } task
-            ? new AddressHolder(task.Id, IsAttachment: task.ServiceId.Length == 0)
-        : null;
+    private AddressHolder? FindHolder(string networkId, IPAddress address, IReadOnlyList<NetworkTask> tasks)
+    {
+        if (_holders.TryGetValue((networkId, address), out AddressHolder? holder))
+        {
+            return holder;
+        }
+
+        if (tasks.FirstOrDefault(t => t.Networks.Any(n => n.NetworkId == networkId && HasAddress(n, address))) is { } task)
+        {
+            return new AddressHolder(task.Id, IsAttachment: task.ServiceId.Length == 0);
+        }
+
+        return null;
+    }
 
     private static bool HasAddress(NetworkAddresses network, IPAddress address) =>
         network.Addresses.Any(a => address.Equals(NetworkObjects.ParseAddress(a)));

@@ -195,7 +195,8 @@ internal static class IPNetworkAddress
 {
     public static bool TryParse(string text, [NotNullWhen(true)] out IPAddress? address, out int prefixLength)
     {
-        (address, prefixLength) = (null, 0);
+        address = null;
+        prefixLength = 0;
         string[] parts = text.Split('/');
         return parts.Length == 2
             && IPAddress.TryParse(parts[0], out address)

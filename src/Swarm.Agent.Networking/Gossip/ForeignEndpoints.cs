@@ -44,7 +44,10 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
 
     private ForeignEndpoints(DockerGossipOptions options, string directory, Action changed, Mailbox mailbox, ILogger logger)
     {
-        (_options, _changed, _mailbox, _logger) = (options, changed, mailbox, logger);
+        _options = options;
+        _changed = changed;
+        _mailbox = mailbox;
+        _logger = logger;
         _name = new GossipName(directory, logger);
         _retry = mailbox.Time.CreateTimer(
             static state => ((ForeignEndpoints)state!).Post(static e => e.OnTimer()),
@@ -330,7 +333,8 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             return;
         }
 
-        (_transport, _phase) = (null, Phase.Closed);
+        _transport = null;
+        _phase = Phase.Closed;
         if (isLeaving)
         {
             // The others do not accept the name again.

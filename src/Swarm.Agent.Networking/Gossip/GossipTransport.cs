@@ -53,8 +53,14 @@ internal sealed class GossipTransport : IAsyncDisposable
         NetworkNamespace? machine = null
     )
     {
-        (_options, _mailbox, Machine, _cipher, _report, _machine) = (options, mailbox, member, cipher, report, machine);
-        (_start, _startStamp) = (mailbox.Time.GetUtcNow(), mailbox.Time.GetTimestamp());
+        _options = options;
+        _mailbox = mailbox;
+        Machine = member;
+        _cipher = cipher;
+        _report = report;
+        _machine = machine;
+        _start = mailbox.Time.GetUtcNow();
+        _startStamp = mailbox.Time.GetTimestamp();
         _any = new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, options.Port);
         (_tcp, _udp) = InMachine(() => Open(_any));
         _timer = mailbox.Time.CreateTimer(

@@ -14,8 +14,13 @@ internal sealed class HostSupport : IDisposable
     private const int NotPermitted = 1;
     private readonly Socket[] _names;
 
-    private HostSupport(HostNetworking? networking, FormerNetworks? former, string problem, params Socket[] names) =>
-        (Networking, Former, Problem, _names) = (networking, former, problem, names);
+    private HostSupport(HostNetworking? networking, FormerNetworks? former, string problem, params Socket[] names)
+    {
+        Networking = networking;
+        Former = former;
+        Problem = problem;
+        _names = names;
+    }
 
     /// <summary>Changes the kernel. Null if the machine does not support networks.</summary>
     public HostNetworking? Networking { get; }
@@ -96,11 +101,20 @@ internal sealed class HostSupport : IDisposable
     /// <summary>Gets the missing part of the machine, and how to add it.</summary>
     /// <param name="error">The error of the kernel for a new namespace or a new tunnel.</param>
     /// <param name="isRoot">Whether the program runs as root.</param>
-    internal static string Explain(NetlinkException error, bool isRoot) =>
-        !isRoot ? "the program does not run as root. Start it as root."
-        : error.Errno == NotPermitted
-            ? "the program has no permission to change networks. In a container, it needs the capabilities NET_ADMIN and SYS_ADMIN."
-        : $"the kernel has no network namespaces or no VXLAN ({error.Message}). On most systems, 'modprobe vxlan' enables it.";
+    internal static string Explain(NetlinkException error, bool isRoot)
+    {
+        if (!isRoot)
+        {
+            return "the program does not run as root. Start it as root.";
+        }
+
+        if (error.Errno == NotPermitted)
+        {
+            return "the program has no permission to change networks. In a container, it needs the capabilities NET_ADMIN and SYS_ADMIN.";
+        }
+
+        return $"the kernel has no network namespaces or no VXLAN ({error.Message}). On most systems, 'modprobe vxlan' enables it.";
+    }
 
     /// <summary>Allows another node on this machine to connect tasks. The owner of <see cref="Networking"/> disposes it before.</summary>
     public void Dispose() => Array.ForEach(_names, static n => n.Dispose());

@@ -33,13 +33,14 @@ internal sealed class KernelWorker : IAsyncDisposable
     /// <param name="retryDelay">The delay after an unexpected error.</param>
     /// <param name="time">The clock for <paramref name="retryDelay"/>.</param>
     /// <param name="logger">Receives changes and errors.</param>
-    public KernelWorker(
-        HostNetworking networking,
-        Func<HostNetworks?> getDesired,
-        TimeSpan retryDelay,
-        TimeProvider time,
-        ILogger logger
-    ) => (_networking, _getDesired, _retryDelay, _time, _logger) = (networking, getDesired, retryDelay, time, logger);
+    public KernelWorker(HostNetworking networking, Func<HostNetworks?> getDesired, TimeSpan retryDelay, TimeProvider time, ILogger logger)
+    {
+        _networking = networking;
+        _getDesired = getDesired;
+        _retryDelay = retryDelay;
+        _time = time;
+        _logger = logger;
+    }
 
     /// <summary>Called after each change of the kernel. Must return immediately.</summary>
     public Action OnApplied { get; init; } = static () => { };
@@ -119,7 +120,8 @@ internal sealed class KernelWorker : IAsyncDisposable
             TaskCompletionSource<NetworkingReport>? request;
             lock (_gate)
             {
-                (request, _next) = (_next, null);
+                request = _next;
+                _next = null;
             }
 
             request?.SetResult(Apply());

@@ -42,7 +42,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
         ILogger logger
     )
     {
-        (_options, _time, _state) = (options, time, new NodeState(options, time));
+        _options = options;
+        _time = time;
+        _state = new NodeState(options, time);
         _networking = support.Networking!;
         var namespaces = new TaskNamespaces(options.Owner);
         _records = new NodeRecords(options, _state, namespaces, logger);

@@ -120,7 +120,8 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             }
 
             Files.Clear();
-            (_saved, _settings) = (null, null);
+            _saved = null;
+            _settings = null;
         });
 
     /// <summary>Reads the settings of the machine again, saves the content of the networks, and logs new problems.</summary>

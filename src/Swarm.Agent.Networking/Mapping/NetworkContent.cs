@@ -68,7 +68,9 @@ internal sealed class NetworkContent
             return false;
         }
 
-        (_current, _incoming, IsKnown) = (_incoming, null, true);
+        _current = _incoming;
+        _incoming = null;
+        IsKnown = true;
         return true;
     }
 
@@ -102,7 +104,13 @@ internal sealed class NetworkContent
     }
 
     /// <summary>Removes everything. The content is then known to be empty.</summary>
-    public void Clear() => (_current, _incoming, _engines, IsKnown) = (new Items(), null, new Items(), true);
+    public void Clear()
+    {
+        _current = new Items();
+        _incoming = null;
+        _engines = new Items();
+        IsKnown = true;
+    }
 
     private sealed class Items
     {

@@ -95,9 +95,12 @@ internal sealed partial class ExecutorSet(
             await volumes ?? new NodeDescription(),
         ];
         NodeDescription known = NodeDescriptions.Merge([DescribeAgent(), .. parts.OfType<NodeDescription>()]);
-        return !parts.Contains(null) && known.IsComplete() ? known
-            : _stored is null ? null
-            : known.Complete(_stored.Description);
+        if (!parts.Contains(null) && known.IsComplete())
+        {
+            return known;
+        }
+
+        return _stored is null ? null : known.Complete(_stored.Description);
     }
 
     /// <summary>Stops and removes what unknown tasks left behind. The executors log their errors and try again at the next start.</summary>

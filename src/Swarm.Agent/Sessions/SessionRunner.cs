@@ -243,21 +243,25 @@ internal sealed partial class SessionRunner
         }
         catch (RpcException e)
         {
-            (status, detail) = (e.StatusCode, RpcErrors.ToSwarmException(e).Message);
+            status = e.StatusCode;
+            detail = RpcErrors.ToSwarmException(e).Message;
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             // A stream throws ObjectDisposedException if it is read after its connection was closed.
-            (status, detail) = (StatusCode.Cancelled, "cancelled");
+            status = StatusCode.Cancelled;
+            detail = "cancelled";
         }
         catch (SwarmException e)
         {
-            (status, detail) = (StatusCode.Unavailable, e.Message);
+            status = StatusCode.Unavailable;
+            detail = e.Message;
         }
         catch (Exception e)
         {
             LogDefect(_logger, e, part);
-            (status, detail) = (StatusCode.Internal, e.Message);
+            status = StatusCode.Internal;
+            detail = e.Message;
         }
 
         if (!connection.Closed.IsCancellationRequested)

@@ -205,7 +205,8 @@ internal sealed class TaskManagerCore
         TaskState before = Desired;
         if (!IsUnassigned)
         {
-            (_assignment, _savePending) = (AssignmentPhase.Unassigned, true);
+            _assignment = AssignmentPhase.Unassigned;
+            _savePending = true;
         }
 
         _reassigned = null;
@@ -385,10 +386,23 @@ internal sealed class TaskManagerCore
         }
     }
 
-    private TaskState Desired =>
-        IsUnassigned ? TaskState.Remove
-        : IsDraining ? Max(TaskState.Shutdown, _task.DesiredState)
-        : _task.DesiredState;
+    private TaskState Desired
+    {
+        get
+        {
+            if (IsUnassigned)
+            {
+                return TaskState.Remove;
+            }
+
+            if (IsDraining)
+            {
+                return Max(TaskState.Shutdown, _task.DesiredState);
+            }
+
+            return _task.DesiredState;
+        }
+    }
 
     private bool IsDraining => _shutdown != ShutdownPhase.None;
 

@@ -36,7 +36,10 @@ internal sealed class TaskRunner
         Action<TaskRunner> statusSaved
     )
     {
-        (_core, _createController, _mailbox, ExecutorMailbox) = (core, createController, mailbox, executorMailbox);
+        _core = core;
+        _createController = createController;
+        _mailbox = mailbox;
+        ExecutorMailbox = executorMailbox;
         _clock = new MonotonicClock(mailbox.Time);
         _timer = new MailboxTimer(mailbox, () => _clock.Stamp, _signal.Set);
         _steps = new TaskStepExecutor(core, node, writer, mailbox, executorMailbox, _clock, logger)

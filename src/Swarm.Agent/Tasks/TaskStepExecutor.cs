@@ -123,7 +123,8 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.DrainFailed(logger, Id, error.Message);
         }
 
-        (_isDraining, _isInterrupted) = (false, false);
+        _isDraining = false;
+        _isInterrupted = false;
         core.Drained();
     }
 
@@ -147,7 +148,8 @@ internal sealed class TaskStepExecutor(
         TaskOutcome outcome = TaskOutcome.From(operation, error);
         AgentMeter.Record(activity, outcome, mailbox.Time.GetElapsedTime(started));
         bool wasInterrupted = _isInterrupted;
-        (_operation, _isInterrupted) = (TaskOperation.None, false);
+        _operation = TaskOperation.None;
+        _isInterrupted = false;
         if (_isDetached)
         {
             return;

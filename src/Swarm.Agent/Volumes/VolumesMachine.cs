@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Volumes;
 
@@ -103,8 +104,7 @@ internal sealed class VolumesMachine
         if (error.Length > 0)
         {
             entry.Attempts++;
-            TimeSpan delay = FirstDelay * Math.Pow(2, Math.Min(entry.Attempts - 1, 20));
-            entry.Due = now + (delay < LastDelay ? delay : LastDelay);
+            entry.Due = now + ExponentialBackoff.GetDelay(FirstDelay, LastDelay, entry.Attempts);
             return false;
         }
 

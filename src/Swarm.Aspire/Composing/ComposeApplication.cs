@@ -22,8 +22,13 @@ internal sealed class ComposeApplication
         WriteIndented = true,
     };
 
-    private ComposeApplication(string text, ComposeVariables variables, IReadOnlyCollection<string> warnings) =>
-        (Text, Variables, Secrets, Warnings) = (text, variables.All, variables.Secrets, warnings);
+    private ComposeApplication(string text, ComposeVariables variables, IReadOnlyCollection<string> warnings)
+    {
+        Text = text;
+        Variables = variables.All;
+        Secrets = variables.Secrets;
+        Warnings = warnings;
+    }
 
     /// <summary>Gets the text of the file.</summary>
     public string Text { get; }

@@ -53,10 +53,20 @@ internal sealed class ServiceWriter(
         return service;
     }
 
-    private string WriteImage(IResource resource) =>
-        resource.RequiresImageBuild() ? variables.AddImage(resource)
-        : resource.TryGetContainerImageName(out string? image) ? ValueWriter.Escape(image!)
-        : throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{resource.Name} has no container image");
+    private string WriteImage(IResource resource)
+    {
+        if (resource.RequiresImageBuild())
+        {
+            return variables.AddImage(resource);
+        }
+
+        if (resource.TryGetContainerImageName(out string? image))
+        {
+            return ValueWriter.Escape(image!);
+        }
+
+        throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{resource.Name} has no container image");
+    }
 
     private async Task WriteArgumentsAsync(IResource resource, JsonObject service, CancellationToken cancellationToken)
     {

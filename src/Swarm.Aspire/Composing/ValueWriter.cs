@@ -139,11 +139,21 @@ internal sealed class ValueWriter(
     }
 
     // Aspire has only one format, and ignores its case.
-    private static int CountEncodings(string? format) =>
-        format is null ? 0
-        : string.Equals(format, "uri", StringComparison.OrdinalIgnoreCase) ? 1
-        : throw new SwarmException(
+    private static int CountEncodings(string? format)
+    {
+        if (format is null)
+        {
+            return 0;
+        }
+
+        if (string.Equals(format, "uri", StringComparison.OrdinalIgnoreCase))
+        {
+            return 1;
+        }
+
+        throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
             $"a value of the application has the unknown format \"{format}\": use uri, or no format"
         );
+    }
 }

@@ -69,10 +69,20 @@ internal sealed class ComposePublisher(SwarmEnvironmentResource environment, Pip
 
     // Without quotes, spaces at the ends are removed, and Docker Compose also replaces variables and removes comments. The file has one line
     // for each value. So a value with line breaks needs escapes, which only double quotes allow.
-    private static string Quote(string value) =>
-        value.All(static c => char.IsAsciiLetterOrDigit(c) || PlainCharacters.Contains(c, StringComparison.Ordinal)) ? value
-        : value.AsSpan().IndexOfAny("'\\\r\n") < 0 ? $"'{value}'"
-        : $"\"{_escapes.Aggregate(value, static (text, e) => text.Replace(e.Character, e.Escape, StringComparison.Ordinal))}\"";
+    private static string Quote(string value)
+    {
+        if (value.All(static c => char.IsAsciiLetterOrDigit(c) || PlainCharacters.Contains(c, StringComparison.Ordinal)))
+        {
+            return value;
+        }
+
+        if (value.AsSpan().IndexOfAny("'\\\r\n") < 0)
+        {
+            return $"'{value}'";
+        }
+
+        return $"\"{_escapes.Aggregate(value, static (text, e) => text.Replace(e.Character, e.Escape, StringComparison.Ordinal))}\"";
+    }
 
     private async Task<string?> ReadAsync(ComposeVariable variable)
     {

@@ -21,7 +21,8 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
     /// <summary>Opens the stream.</summary>
     public FailoverStream(ClusterConnection cluster, Func<CallInvoker, AsyncServerStreamingCall<TResponse>> start)
     {
-        (_cluster, _start) = (cluster, start);
+        _cluster = cluster;
+        _start = start;
         _first = OpenAsync();
     }
 

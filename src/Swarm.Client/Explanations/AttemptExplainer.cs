@@ -69,10 +69,22 @@ internal static class AttemptExplainer
         if (!task.ObservedState().IsTerminal())
         {
             bool isLost = nodes.Find(task.NodeId) is not { Status.State: NodeStatus.Types.State.Ready };
-            return task.NodeId.Length == 0 ? "never had a node"
-                : isLost ? $"was replaced, because {nodes.NameOf(task.NodeId)} is not READY"
-                : task.DesiredState <= TaskState.Complete ? $"still runs{where}"
-                : $"is stopping{where}";
+            if (task.NodeId.Length == 0)
+            {
+                return "never had a node";
+            }
+
+            if (isLost)
+            {
+                return $"was replaced, because {nodes.NameOf(task.NodeId)} is not READY";
+            }
+
+            if (task.DesiredState <= TaskState.Complete)
+            {
+                return $"still runs{where}";
+            }
+
+            return $"is stopping{where}";
         }
 
         bool isUpdate =

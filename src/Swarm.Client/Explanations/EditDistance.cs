@@ -28,7 +28,8 @@ public static class EditDistance
                 }
             }
 
-            (beforeLast, last) = (last, row);
+            beforeLast = last;
+            last = row;
         }
 
         return last[^1];

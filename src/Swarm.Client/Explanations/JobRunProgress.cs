@@ -78,11 +78,24 @@ internal static class JobRunProgress
             1 => ", with 1 retry",
             var count => $", with {count} retries",
         };
-        string result =
-            run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging ? $"has not ended{retries}"
-            : open.Length == 0 ? $"completed after {time}{retries}"
-            : error.Length > 0 ? $"failed after {time}{retries}: {error.ReplaceLineEndings(" ").TrimEnd('.')}"
-            : $"was stopped{retries}";
+        string result;
+        if (run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging)
+        {
+            result = $"has not ended{retries}";
+        }
+        else if (open.Length == 0)
+        {
+            result = $"completed after {time}{retries}";
+        }
+        else if (error.Length > 0)
+        {
+            result = $"failed after {time}{retries}: {error.ReplaceLineEndings(" ").TrimEnd('.')}";
+        }
+        else
+        {
+            result = $"was stopped{retries}";
+        }
+
         return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC, and {result}");
     }
 

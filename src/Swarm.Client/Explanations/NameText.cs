@@ -9,10 +9,15 @@ internal static class NameText
     private const int MaxListed = 5;
 
     /// <summary>Gets the name of a node that people use.</summary>
-    public static string Of(Node node) =>
-        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
-        : node.Description?.Hostname is { Length: > 0 } host ? host
-        : node.Id;
+    public static string Of(Node node)
+    {
+        if (node.Spec?.Annotations is { Name.Length: > 0 } own)
+        {
+            return own.Name;
+        }
+
+        return node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
+    }
 
     /// <summary>Joins names for a sentence. Shows only the first ones.</summary>
     public static string List(IReadOnlyCollection<string> names) =>

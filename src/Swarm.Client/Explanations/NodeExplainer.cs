@@ -122,9 +122,17 @@ internal sealed class NodeExplainer
     {
         NodeStatus.Types.State state = node.Status?.State ?? NodeStatus.Types.State.Unknown;
         string message = node.Status?.Message is { Length: > 0 } reason ? $" ({reason})" : "";
-        return state != NodeStatus.Types.State.Ready ? $"is {state.ToString().ToUpperInvariant()}{message}"
-            : node.Spec?.Availability == NodeSpec.Types.Availability.Pause ? "is paused"
-            : "is drained";
+        if (state != NodeStatus.Types.State.Ready)
+        {
+            return $"is {state.ToString().ToUpperInvariant()}{message}";
+        }
+
+        if (node.Spec?.Availability == NodeSpec.Types.Availability.Pause)
+        {
+            return "is paused";
+        }
+
+        return "is drained";
     }
 
     private static string DescribeShortage(ClusterTask task, NodeInfo node)

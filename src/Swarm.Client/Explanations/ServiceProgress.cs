@@ -71,10 +71,15 @@ public sealed record ServiceProgress(
         bool isMissing = global && desired == 0;
         bool all = updated + completed == desired && replicas + completed == desired && current + completed == desired && !isMissing;
         (ServicePhase phase, string reason) = GetPhase(service, tasks, all, isMissing);
-        reason =
-            phase == ServicePhase.Converged && completed > 0 ? string.Create(CultureInfo.InvariantCulture, $"{completed} completed")
-            : phase == ServicePhase.Converging && reason.Length == 0 && current < replicas ? OfWaitingUpdate(service)
-            : reason;
+        if (phase == ServicePhase.Converged && completed > 0)
+        {
+            reason = string.Create(CultureInfo.InvariantCulture, $"{completed} completed");
+        }
+        else if (phase == ServicePhase.Converging && reason.Length == 0 && current < replicas)
+        {
+            reason = OfWaitingUpdate(service);
+        }
+
         return new ServiceProgress(service.Id, service.Spec.Annotations?.Name ?? "", desired, running, updated, phase, reason);
     }
 
@@ -102,9 +107,17 @@ public sealed record ServiceProgress(
                 return (ServicePhase.Converging, ServiceFailures.OfSlots(service, tasks));
             default:
                 string final = all ? "" : ServiceFailures.Final(service, tasks);
-                return all ? (ServicePhase.Converged, "")
-                    : final.Length > 0 ? (ServicePhase.Stopped, final)
-                    : (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(service, tasks));
+                if (all)
+                {
+                    return (ServicePhase.Converged, "");
+                }
+
+                if (final.Length > 0)
+                {
+                    return (ServicePhase.Stopped, final);
+                }
+
+                return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(service, tasks));
         }
     }
 

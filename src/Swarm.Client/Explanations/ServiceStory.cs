@@ -115,30 +115,52 @@ public sealed record ServiceStory(
     /// <summary>Adds what the leader plans for a job with a schedule.</summary>
     internal ServiceStory WithSchedule(Service job, Api.Ext.ScheduleStatus schedule)
     {
-        string plan =
-            JobSchedule.IsPaused(job.Spec.Annotations)
-                ? $"The schedule is paused. Continue it with \"swarmctl service update {job.Spec.Annotations.Name} --cron-resume\""
-            : schedule.Next is { } next ? $"The next run starts at {ScheduleRecords.Format(next)}"
-            : "The leader has planned no run";
-        return this with { Summary = $"{Summary}. {plan}", Schedule = schedule };
+        string plan;
+        if (JobSchedule.IsPaused(job.Spec.Annotations))
+        {
+            plan = $"The schedule is paused. Continue it with \"swarmctl service update {job.Spec.Annotations.Name} --cron-resume\"";
+        }
+        else if (schedule.Next is { } next)
+        {
+            plan = $"The next run starts at {ScheduleRecords.Format(next)}";
+        }
+        else
+        {
+            plan = "The leader has planned no run";
+        }
+
+        return this with
+        {
+            Summary = $"{Summary}. {plan}",
+            Schedule = schedule,
+        };
     }
 
     /// <summary>Gets the first reason why the service does not converge, in one line. Empty if there is none.</summary>
-    internal string FindReason() =>
-        Slots.FirstOrDefault(static s => s.Condition is SlotCondition.Waiting or SlotCondition.Starting or SlotCondition.CrashLoop)
-            is { } slot
-            ? $"{slot.Name} {slot.Summary}"
-        : Slots.Count == 0 && MissingNodes.Count > 0
-            ? "no node can run it; "
+    internal string FindReason()
+    {
+        if (
+            Slots.FirstOrDefault(static s => s.Condition is SlotCondition.Waiting or SlotCondition.Starting or SlotCondition.CrashLoop) is
+            { } slot
+        )
+        {
+            return $"{slot.Name} {slot.Summary}";
+        }
+
+        if (Slots.Count == 0 && MissingNodes.Count > 0)
+        {
+            return "no node can run it; "
                 + string.Join(
                     "; ",
                     MissingNodes
                         .GroupBy(static n => n.Text)
                         .Take(MaxReasons)
                         .Select(static g => $"{g.First().Node}{(g.Count() > 1 ? $" and {g.Count() - 1} more" : "")}: {g.Key}")
-                )
-        : NodeProblems.Count > 0 ? NodeProblems[0]
-        : "";
+                );
+        }
+
+        return NodeProblems.Count > 0 ? NodeProblems[0] : "";
+    }
 
     /// <summary>Gets the first way to solve a problem. Empty if there is none.</summary>
     internal string FindAdvice() => Slots.Select(static s => s.Advice).Prepend(Advice).FirstOrDefault(static a => a.Length > 0) ?? "";
@@ -205,10 +227,20 @@ public sealed record ServiceStory(
     private static string SummarizeJob(Service job, ServiceProgress progress)
     {
         string count = progress.Desired == 1 ? "1 task has" : $"{progress.Desired} tasks have";
-        string run =
-            JobRuns.HasStarted(job) ? $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}"
-            : JobRuns.HasCompletedBeforeBackup(job) ? "the job was complete when its backup was made"
-            : "the job has not started its first run";
+        string run;
+        if (JobRuns.HasStarted(job))
+        {
+            run = $"{progress.Updated} of {count} completed in run {job.GetRun()}, and {Tasks(progress.Running)}";
+        }
+        else if (JobRuns.HasCompletedBeforeBackup(job))
+        {
+            run = "the job was complete when its backup was made";
+        }
+        else
+        {
+            run = "the job has not started its first run";
+        }
+
         return JobRuns.HasStarted(job) || JobSchedule.Has(job.Spec)
             ? run
             : $"{run}. Start it with \"swarmctl service update {job.Spec?.Annotations?.Name} --force\"";

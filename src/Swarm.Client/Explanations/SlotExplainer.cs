@@ -160,12 +160,27 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private string DescribePending(ClusterTask task, IReadOnlyList<NodeObstacle> obstacles)
     {
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
-        return candidates == 0 ? "waits, because the cluster has no nodes"
-            : obstacles.Count == candidates && candidates == 1 ? "waits, because its only possible node cannot run it"
-            : obstacles.Count == candidates
-                ? string.Create(CultureInfo.InvariantCulture, $"waits, because none of the {candidates} nodes can run it")
-            : TaskReasons.Of(task) is { Length: > 0 } reason ? $"waits for a node: {reason}"
-            : "waits for a node";
+        if (candidates == 0)
+        {
+            return "waits, because the cluster has no nodes";
+        }
+
+        if (obstacles.Count == candidates && candidates == 1)
+        {
+            return "waits, because its only possible node cannot run it";
+        }
+
+        if (obstacles.Count == candidates)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"waits, because none of the {candidates} nodes can run it");
+        }
+
+        if (TaskReasons.Of(task) is { Length: > 0 } reason)
+        {
+            return $"waits for a node: {reason}";
+        }
+
+        return "waits for a node";
     }
 
     private string DescribeReady(List<ClusterTask> slot, ClusterTask task, string node)

@@ -209,7 +209,8 @@ public sealed class ImageOperations
 
         public TotalBytes Start()
         {
-            (_before, _current) = (_before + _current, 0);
+            _before = _before + _current;
+            _current = 0;
             return this;
         }
 

@@ -3,6 +3,7 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 
 namespace Swarm.Client;
@@ -93,7 +94,7 @@ public sealed class JobOperations
     private async Task<RequestedRun> RepeatAsync(Func<AsyncUnaryCall<RequestedRun>> call, State until, CancellationToken cancellationToken)
     {
         long responded = _calls.Time.GetTimestamp();
-        for (TimeSpan delay = FirstDelay; ; delay = 2 * delay < MaxDelay ? 2 * delay : MaxDelay)
+        for (TimeSpan delay = FirstDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxDelay))
         {
             try
             {

@@ -100,7 +100,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
             // The first version can be removed while later versions exist.
-            (found, missing) = (null, e);
+            found = null;
+            missing = e;
         }
 
         List<T> versions = [.. await ListAsync(WithLabel(DataVersion.NameLabel, name), cancellationToken)];

@@ -35,7 +35,9 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         DateTimeOffset? convergedAt = null;
         ServiceProgress? reported = null;
         ServiceProgress? last = null;
-        (DateTimeOffset changedAt, TimeSpan nextExplanation, string explanation) = (start, _firstExplanation, "");
+        DateTimeOffset changedAt = start;
+        TimeSpan nextExplanation = _firstExplanation;
+        string explanation = "";
         while (true)
         {
             ServiceProgress seen = await services.GetProgressAsync(id, cancellationToken);
@@ -48,7 +50,10 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             DateTimeOffset now = clock.Now;
             if (seen != last)
             {
-                (last, changedAt, nextExplanation, explanation) = (seen, now, _firstExplanation, "");
+                last = seen;
+                changedAt = now;
+                nextExplanation = _firstExplanation;
+                explanation = "";
             }
             else if (NeedsExplanation(seen) && now - changedAt >= nextExplanation)
             {

@@ -119,10 +119,20 @@ internal sealed class SpecValues
         };
 
     // The texts are exact, because two different values must not look equal.
-    private static string FormatAmount(string path, long value) =>
-        path.EndsWith(".nano_cpus", StringComparison.Ordinal) ? (value / 1e9m).ToString("0.#########", CultureInfo.InvariantCulture)
-        : path.EndsWith(".memory_bytes", StringComparison.Ordinal) && value % (1 << 20) == 0 ? Format(value >> 20) + " MiB"
-        : Format(value);
+    private static string FormatAmount(string path, long value)
+    {
+        if (path.EndsWith(".nano_cpus", StringComparison.Ordinal))
+        {
+            return (value / 1e9m).ToString("0.#########", CultureInfo.InvariantCulture);
+        }
+
+        if (path.EndsWith(".memory_bytes", StringComparison.Ordinal) && value % (1 << 20) == 0)
+        {
+            return Format(value >> 20) + " MiB";
+        }
+
+        return Format(value);
+    }
 
     private static string FormatPort(PortConfig port) =>
         string.Create(

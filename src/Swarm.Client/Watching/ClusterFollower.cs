@@ -44,7 +44,7 @@ public abstract class ClusterFollower(SwarmClient client, TimeProvider time, Tim
     private async Task FollowAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch, CancellationToken stop)
         where T : class, IStoreObject
     {
-        var delay = new GrowingDelay(time, minDelay, maxDelay);
+        var delay = new ExponentialBackoff(time, minDelay, maxDelay);
         while (!stop.IsCancellationRequested)
         {
             string? error = null;

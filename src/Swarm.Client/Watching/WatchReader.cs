@@ -22,7 +22,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
     private static readonly TimeSpan _minDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _maxDelay = TimeSpan.FromSeconds(5);
 
-    private readonly GrowingDelay _delay = new(calls.Time, _minDelay, _maxDelay);
+    private readonly ExponentialBackoff _delay = new(calls.Time, _minDelay, _maxDelay);
     private readonly WatchedObjects<T> _objects = new(options.IncludeExisting);
     private AsyncServerStreamingCall<WatchMessage>? _call;
     private long? _lostSince;

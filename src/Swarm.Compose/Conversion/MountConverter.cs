@@ -85,9 +85,17 @@ internal static class MountConverter
     public static string GetClusterVolume(ComposeMap mount, StackNames names)
     {
         string source = mount.Text("source");
-        return source.Length == 0 ? throw mount.Reject("the name of the volume is missing: add the key source")
-            : source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal) ? source
-            : names.GetName(mount.At, Kind, source);
+        if (source.Length == 0)
+        {
+            throw mount.Reject("the name of the volume is missing: add the key source");
+        }
+
+        if (source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal))
+        {
+            return source;
+        }
+
+        return names.GetName(mount.At, Kind, source);
     }
 
     private static Mount.Types.BindOptions ConvertBind(ComposeMap options)

@@ -16,10 +16,20 @@ internal static class NetworkConverter
     /// <summary>Gets the networks of a service.</summary>
     /// <param name="service">The long form of the service.</param>
     /// <returns>The keys of the networks, and the options of the connections. Containers without networks use the network <c>default</c>.</returns>
-    public static IReadOnlyList<ComposeEntry> GetNetworks(ComposeMap service) =>
-        service.Map("networks") is { Entries.Count: > 0 } networks ? networks.Entries
-        : ProcessConverter.IsProcess(service) ? []
-        : [new ComposeEntry(Default, service.At, ComposeMap.Empty)];
+    public static IReadOnlyList<ComposeEntry> GetNetworks(ComposeMap service)
+    {
+        if (service.Map("networks") is { Entries.Count: > 0 } networks)
+        {
+            return networks.Entries;
+        }
+
+        if (ProcessConverter.IsProcess(service))
+        {
+            return [];
+        }
+
+        return [new ComposeEntry(Default, service.At, ComposeMap.Empty)];
+    }
 
     /// <summary>Finds the definition of a network.</summary>
     /// <param name="network">The key of the network in a service.</param>

@@ -32,10 +32,15 @@ internal sealed class StackNames(string stack, ComposeMap file)
     /// <param name="key">The key of the object in the file.</param>
     /// <param name="definition">Its definition.</param>
     /// <returns>The name in the definition. Otherwise the key, with the name of the stack if the object belongs to the stack.</returns>
-    public string GetName(string key, ComposeMap definition) =>
-        definition.Text("name") is { Length: > 0 } name ? name
-        : IsExternal(definition) ? key
-        : Scope(key);
+    public string GetName(string key, ComposeMap definition)
+    {
+        if (definition.Text("name") is { Length: > 0 } name)
+        {
+            return name;
+        }
+
+        return IsExternal(definition) ? key : Scope(key);
+    }
 
     /// <summary>Gets the name of an object that a service needs.</summary>
     /// <param name="at">The place where the service names it.</param>

@@ -24,7 +24,9 @@ internal sealed class ComposeScope
     /// <exception cref="Swarm.Core.SwarmException">A file with variables cannot be read.</exception>
     public ComposeScope(ComposeOptions options, string directory, string? stackName)
     {
-        (_options, Directory, StackName) = (options, directory, stackName);
+        _options = options;
+        Directory = directory;
+        StackName = stackName;
         _warnings = [];
         _variables = ReadVariables(
             options.VariableFiles,
@@ -36,14 +38,14 @@ internal sealed class ComposeScope
         }
     }
 
-    private ComposeScope(ComposeScope parent, string directory, Dictionary<string, string> variables) =>
-        (_options, _variables, _warnings, Directory, StackName) = (
-            parent._options,
-            variables,
-            parent._warnings,
-            directory,
-            parent.StackName
-        );
+    private ComposeScope(ComposeScope parent, string directory, Dictionary<string, string> variables)
+    {
+        _options = parent._options;
+        _variables = variables;
+        _warnings = parent._warnings;
+        Directory = directory;
+        StackName = parent.StackName;
+    }
 
     /// <summary>Gets the directory for relative paths.</summary>
     public string Directory { get; }
@@ -176,10 +178,20 @@ internal sealed class ComposeScope
         var variables = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string file in files ?? [Path.Combine(Directory, DefaultVariableFile)])
         {
-            byte[] data =
-                files is not null ? ReadData(file)
-                : System.IO.Directory.Exists(file) ? []
-                : TryReadData(file) ?? [];
+            byte[] data;
+            if (files is not null)
+            {
+                data = ReadData(file);
+            }
+            else if (System.IO.Directory.Exists(file))
+            {
+                data = [];
+            }
+            else
+            {
+                data = TryReadData(file) ?? [];
+            }
+
             foreach ((string name, string value) in VariableFile.ReadVariables(file, ToText(data), Expand))
             {
                 variables[name] = value;

@@ -61,10 +61,20 @@ internal static class EnvironmentFileShape
             foreach (ComposeEntry variable in VariableFile.ReadEnvironment(file.Text("path"), text, scope.FindVariable))
             {
                 string value = ((ComposeScalar)variable.Value).Text;
-                string? unusual =
-                    VariableFile.IsQuoted(value) ? "quotes are"
-                    : value.Contains(" #", StringComparison.Ordinal) ? "comment is"
-                    : null;
+                string? unusual;
+                if (VariableFile.IsQuoted(value))
+                {
+                    unusual = "quotes are";
+                }
+                else if (value.Contains(" #", StringComparison.Ordinal))
+                {
+                    unusual = "comment is";
+                }
+                else
+                {
+                    unusual = null;
+                }
+
                 if (unusual is not null)
                 {
                     scope.Warn(variable.At, $"the {unusual} a part of the value of {variable.Key}, as with docker stack deploy");

@@ -28,10 +28,19 @@ internal static class Shapes
 
     /// <summary>A command line, or the list of its words. The long form is a list.</summary>
     public static readonly Shape Words = static (node, scope) =>
-        scope.Keeps(node) ? node
-        : node is ComposeScalar scalar
-            ? new ComposeList(node.At, [.. scalar.Parse(SpecText.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge)
-        : List(Text)(node, scope);
+    {
+        if (scope.Keeps(node))
+        {
+            return node;
+        }
+
+        if (node is ComposeScalar scalar)
+        {
+            return new ComposeList(node.At, [.. scalar.Parse(SpecText.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge);
+        }
+
+        return List(Text)(node, scope);
+    };
 
     /// <summary>A mapping of texts, or a list of NAME=VALUE. The long form is a mapping. Names without a value have an empty text.</summary>
     public static readonly Shape Labels = static (node, scope) => ReadPairs(node, scope, static at => new ComposeScalar(at, ""));

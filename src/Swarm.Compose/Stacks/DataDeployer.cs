@@ -33,7 +33,9 @@ internal sealed class DataDeployer(SwarmClient client)
             desired,
             spec =>
             {
-                (spec.Data, spec.Driver, spec.Templating) = (desired.Data, desired.Driver, desired.Templating);
+                spec.Data = desired.Data;
+                spec.Driver = desired.Driver;
+                spec.Templating = desired.Templating;
                 SetLabels(spec.Annotations, desired.Annotations, latest);
             },
             cancellationToken
@@ -52,7 +54,8 @@ internal sealed class DataDeployer(SwarmClient client)
             desired,
             spec =>
             {
-                (spec.Data, spec.Templating) = (desired.Data, desired.Templating);
+                spec.Data = desired.Data;
+                spec.Templating = desired.Templating;
                 SetLabels(spec.Annotations, desired.Annotations, latest);
             },
             cancellationToken

@@ -13,7 +13,13 @@ public sealed class StackDeployment
         IReadOnlyList<ServiceHandle> services,
         IReadOnlyList<string> warnings,
         IReadOnlyList<string> remaining
-    ) => (Changes, Services, Warnings, Remaining) = (changes, services, warnings, remaining);
+    )
+    {
+        Changes = changes;
+        Services = services;
+        Warnings = warnings;
+        Remaining = remaining;
+    }
 
     /// <summary>Gets the changes, in their order.</summary>
     public IReadOnlyList<StackChange> Changes { get; }

@@ -167,7 +167,8 @@ public static class StackPlan
         {
             if (secret.SecretId.Length == 0 && deployed.FindSecret(secret.SecretName) is { } found)
             {
-                (secret.SecretId, secret.SecretName) = (found.Id, ObjectNaming.GetName(found));
+                secret.SecretId = found.Id;
+                secret.SecretName = ObjectNaming.GetName(found);
             }
         }
 
@@ -175,7 +176,8 @@ public static class StackPlan
         {
             if (config.ConfigId.Length == 0 && deployed.FindConfig(config.ConfigName) is { } found)
             {
-                (config.ConfigId, config.ConfigName) = (found.Id, ObjectNaming.GetName(found));
+                config.ConfigId = found.Id;
+                config.ConfigName = ObjectNaming.GetName(found);
             }
         }
 

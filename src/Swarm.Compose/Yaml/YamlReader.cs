@@ -88,10 +88,20 @@ internal sealed class YamlReader
         }
 
         var start = (NodeEvent)next;
-        MergeMode merge =
-            start.Tag == "!reset" ? MergeMode.Remove
-            : start.Tag == "!override" ? MergeMode.Replace
-            : MergeMode.Combine;
+        MergeMode merge;
+        if (start.Tag == "!reset")
+        {
+            merge = MergeMode.Remove;
+        }
+        else if (start.Tag == "!override")
+        {
+            merge = MergeMode.Replace;
+        }
+        else
+        {
+            merge = MergeMode.Combine;
+        }
+
         ComposeNode node = start switch
         {
             Scalar scalar => new ComposeScalar(at, scalar.Value, scalar.Style != ScalarStyle.Plain || scalar.Tag == TextTag, merge),

@@ -83,9 +83,17 @@ internal static class YamlWriter
                     or ".inf"
                     or "+.inf"
                     or "-.inf";
-        return scalar.IsQuoted && (isOther || NeedsEscapes(text)) ? ScalarStyle.DoubleQuoted
-            : text.Contains('\n', StringComparison.Ordinal) ? ScalarStyle.Literal
-            : ScalarStyle.Plain;
+        if (scalar.IsQuoted && (isOther || NeedsEscapes(text)))
+        {
+            return ScalarStyle.DoubleQuoted;
+        }
+
+        if (text.Contains('\n', StringComparison.Ordinal))
+        {
+            return ScalarStyle.Literal;
+        }
+
+        return ScalarStyle.Plain;
     }
 
     // Only double quotes keep these line breaks and control characters, and tabs at the ends of a text.

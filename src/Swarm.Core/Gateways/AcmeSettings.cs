@@ -31,12 +31,23 @@ public sealed record AcmeSettings(string Url, string Contact, string Root)
 
     /// <summary>Finds a setting that is not valid.</summary>
     /// <returns>The problem, and what to do. Null if all settings are valid.</returns>
-    public string? FindProblem() =>
-        !Uri.TryCreate(Url, UriKind.Absolute, out Uri? url) || url.Scheme != Uri.UriSchemeHttps
-            ? $"the address of the authority is \"{Url}\": use an address with HTTPS, such as {LetsEncrypt}"
-        : Contact.Length > 0 && !(MailAddress.TryCreate(Contact, out MailAddress? mail) && mail.Address == Contact)
-            ? $"the contact for the authority is \"{Contact}\": use one e-mail address"
-        : Root.Length > 0 && (!PemEncoding.TryFind(Root, out _) || Root.Contains("PRIVATE KEY", StringComparison.Ordinal))
-            ? "the root of the authority is not valid: use certificates in PEM, without a private key"
-        : null;
+    public string? FindProblem()
+    {
+        if (!Uri.TryCreate(Url, UriKind.Absolute, out Uri? url) || url.Scheme != Uri.UriSchemeHttps)
+        {
+            return $"the address of the authority is \"{Url}\": use an address with HTTPS, such as {LetsEncrypt}";
+        }
+
+        if (Contact.Length > 0 && !(MailAddress.TryCreate(Contact, out MailAddress? mail) && mail.Address == Contact))
+        {
+            return $"the contact for the authority is \"{Contact}\": use one e-mail address";
+        }
+
+        if (Root.Length > 0 && (!PemEncoding.TryFind(Root, out _) || Root.Contains("PRIVATE KEY", StringComparison.Ordinal)))
+        {
+            return "the root of the authority is not valid: use certificates in PEM, without a private key";
+        }
+
+        return null;
+    }
 }

@@ -57,9 +57,17 @@ public static class GatewayPort
         IEnumerable<PortConfig> ports = GetTcpPorts(endpoint);
         if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
         {
-            return ports.Any() ? 0
-                : LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps ? 443u
-                : 80u;
+            if (ports.Any())
+            {
+                return 0;
+            }
+
+            if (LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps)
+            {
+                return 443u;
+            }
+
+            return 80u;
         }
 
         uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);

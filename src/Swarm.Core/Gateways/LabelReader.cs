@@ -24,7 +24,8 @@ public static class LabelReader
     /// <returns>True if the service must be published.</returns>
     public static bool TryRead(Service service, [NotNullWhen(true)] out PublishedService? published, out string? problem)
     {
-        (published, problem) = (null, null);
+        published = null;
+        problem = null;
         if (service.Spec?.Annotations is not { } annotations || !GetLabels(annotations).Any())
         {
             return false;

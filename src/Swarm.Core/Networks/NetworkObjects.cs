@@ -78,9 +78,17 @@ public static class NetworkObjects
     public static string GetDriver(this Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
-        return network.DriverState is { Name.Length: > 0 } allocated ? allocated.Name
-            : network.Spec?.DriverConfig is { Name.Length: > 0 } requested ? requested.Name
-            : Overlay;
+        if (network.DriverState is { Name.Length: > 0 } allocated)
+        {
+            return allocated.Name;
+        }
+
+        if (network.Spec?.DriverConfig is { Name.Length: > 0 } requested)
+        {
+            return requested.Name;
+        }
+
+        return Overlay;
     }
 
     /// <summary>Gets whether this is the network for published ports.</summary>
@@ -149,10 +157,20 @@ public static class NetworkObjects
     /// <returns>The value. Null if the network does not have the option.</returns>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static string? GetOption(this Network network, string name) =>
-        network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested) ? requested
-        : network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated) ? allocated
-        : null;
+    public static string? GetOption(this Network network, string name)
+    {
+        if (network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested))
+        {
+            return requested;
+        }
+
+        if (network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated))
+        {
+            return allocated;
+        }
+
+        return null;
+    }
 
     /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
     /// <param name="text">The text.</param>

@@ -54,12 +54,17 @@ public static class DockerWorkers
     /// Gets the address at which a node listens on <see cref="GossipPort"/>, or will listen as soon as it has the network keys.
     /// </summary>
     /// <returns>The address. Null if the node does not use the port, is DOWN, or never connected to a manager.</returns>
-    public static IPAddress? GetGossipAddress(Node node) =>
-        (IsDockerEngine(node) || HasGossip(node))
-        && node.Status is { State: not NodeStatus.Types.State.Down }
-        && IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? address)
-            ? address.IsIPv4MappedToIPv6
-                ? address.MapToIPv4()
-                : address
-            : null;
+    public static IPAddress? GetGossipAddress(Node node)
+    {
+        if (
+            (IsDockerEngine(node) || HasGossip(node))
+            && node.Status is { State: not NodeStatus.Types.State.Down }
+            && IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? address)
+        )
+        {
+            return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+        }
+
+        return null;
+    }
 }

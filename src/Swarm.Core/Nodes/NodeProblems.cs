@@ -36,12 +36,27 @@ public static class NodeProblems
     /// <summary>Gets what does not work on a node.</summary>
     /// <param name="description">The description of the node, or null.</param>
     /// <returns>The reason as a text for people. Empty if the node has reported no problem.</returns>
-    public static string GetProblem(this NodeDescription? description) =>
-        description?.Engine is not { } engine ? ""
-        : engine.Labels.TryGetValue(Label, out string? reason) ? reason
+    public static string GetProblem(this NodeDescription? description)
+    {
+        if (description?.Engine is not { } engine)
+        {
+            return "";
+        }
+
+        if (engine.Labels.TryGetValue(Label, out string? reason))
+        {
+            return reason;
+        }
+
         // On other nodes, this label only says why the node has no networks. Most of their users do not need any.
-        : engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
-        && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason)
-            ? reason
-        : "";
+        if (
+            engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
+            && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason)
+        )
+        {
+            return reason;
+        }
+
+        return "";
+    }
 }

@@ -53,9 +53,12 @@ public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
     {
         int equal = text.IndexOf("==", StringComparison.Ordinal);
         int unequal = text.IndexOf("!=", StringComparison.Ordinal);
-        return equal < 0 ? unequal
-            : unequal < 0 ? equal
-            : Math.Min(equal, unequal);
+        if (equal < 0)
+        {
+            return unequal;
+        }
+
+        return unequal < 0 ? equal : Math.Min(equal, unequal);
     }
 
     private static string? ErrorInKey(string key)
@@ -70,11 +73,22 @@ public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
         return legal ? null : $"the key \"{key}\" can contain only letters, digits, '-', '_' and '.', and must start with a letter or '_'";
     }
 
-    private static string? ErrorInValue(string value) =>
-        value.Length == 0 ? "the value is missing"
-        : value.All(static c =>
-            char.IsAsciiLetterOrDigit(c) || char.IsWhiteSpace(c) || ValuePunctuation.Contains(c, StringComparison.Ordinal)
+    private static string? ErrorInValue(string value)
+    {
+        if (value.Length == 0)
+        {
+            return "the value is missing";
+        }
+
+        if (
+            value.All(static c =>
+                char.IsAsciiLetterOrDigit(c) || char.IsWhiteSpace(c) || ValuePunctuation.Contains(c, StringComparison.Ordinal)
+            )
         )
-            ? null
-        : $"the value \"{value}\" can contain only letters, digits, spaces and {ValuePunctuation}";
+        {
+            return null;
+        }
+
+        return $"the value \"{value}\" can contain only letters, digits, spaces and {ValuePunctuation}";
+    }
 }

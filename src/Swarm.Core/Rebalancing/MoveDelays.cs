@@ -31,7 +31,7 @@ public sealed class MoveDelays
     {
         (int moves, DateTimeOffset lastMove, _) = _delays.GetValueOrDefault(name);
         moves = Math.Min((now - lastMove < Memory ? moves : 0) + (hasMoved ? 1 : 0), MaxDoublings);
-        _delays[name] = (moves, hasMoved ? now : lastMove, now + (First * (1 << moves)));
+        _delays[name] = (moves, hasMoved ? now : lastMove, now + ExponentialBackoff.GetDelay(First, TimeSpan.MaxValue, moves + 1));
     }
 
     /// <summary>Gets whether a delay has not ended.</summary>

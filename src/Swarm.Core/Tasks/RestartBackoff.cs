@@ -87,7 +87,7 @@ public static class RestartBackoff
             return first;
         }
 
-        double grown = Math.Min(first.Ticks * Math.Pow(2, restarts - 1), max.Ticks);
+        long grown = ExponentialBackoff.GetDelay(first, max, restarts).Ticks;
         double spread = 0.75 + (0.25 * new SeededRandom(Hash(task.Id)).NextDouble());
         return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
     }

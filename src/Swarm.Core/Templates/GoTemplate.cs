@@ -45,7 +45,8 @@ public abstract partial class GoTemplate
         {
             int to = EndOfAction(text, at);
             bool isActive = !blocks.TryPeek(out Block outer) || outer.IsActive;
-            (IsLeftOut, Dot) = (!isActive || describe is not null, blocks.Count > 0 ? outer.Dot : data);
+            IsLeftOut = !isActive || describe is not null;
+            Dot = blocks.Count > 0 ? outer.Dot : data;
             try
             {
                 string action = Normalize(text[(at + 2)..(to - 2)]);
@@ -154,7 +155,8 @@ public abstract partial class GoTemplate
 
     private Block Branch(Block block, string condition)
     {
-        (IsLeftOut, Dot) = (block.IsDecided, block.Dot);
+        IsLeftOut = block.IsDecided;
+        Dot = block.Dot;
         bool isMet = IsTrue(Evaluate(condition)) && !block.IsDecided;
         return block with { IsActive = isMet, IsDecided = block.IsDecided || isMet };
     }
@@ -218,9 +220,17 @@ public abstract partial class GoTemplate
         }
 
         operands.AddRange(piped);
-        return function is not null ? Invoke(function, operands)
-            : operands.Count == 1 && piped.IsEmpty ? operands[0]
-            : throw new FormatException($"'{first}' is not a function");
+        if (function is not null)
+        {
+            return Invoke(function, operands);
+        }
+
+        if (operands.Count == 1 && piped.IsEmpty)
+        {
+            return operands[0];
+        }
+
+        throw new FormatException($"'{first}' is not a function");
     }
 
     private static FormatException Bad(string text, int from, int to, string reason)

@@ -26,7 +26,11 @@ public sealed class TaskTemplate : GoTemplate
     /// <summary>Creates a template context.</summary>
     /// <param name="task">The task. Null checks templates without a task: all fields are empty, and all labels exist.</param>
     /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-    public TaskTemplate(ClusterTask? task, NodeDescription? node) => (_task, _node) = (task, node);
+    public TaskTemplate(ClusterTask? task, NodeDescription? node)
+    {
+        _task = task;
+        _node = node;
+    }
 
     /// <summary>
     /// Additional functions with one argument, by name. Templates in secrets and configs use the functions secret, config and env.
@@ -91,9 +95,12 @@ public sealed class TaskTemplate : GoTemplate
             default:
                 Func<string, string> function = Functions.GetValueOrDefault(name)
                     ?? throw new FormatException($"the function '{name}' is not supported");
-                return arguments.Count != 1 ? throw new FormatException($"{name} takes one argument")
-                    : IsLeftOut ? ""
-                    : function(Print(arguments[0]));
+                if (arguments.Count != 1)
+                {
+                    throw new FormatException($"{name} takes one argument");
+                }
+
+                return IsLeftOut ? "" : function(Print(arguments[0]));
         }
     }
 
@@ -103,10 +110,22 @@ public sealed class TaskTemplate : GoTemplate
         if (path.StartsWith(Labels, StringComparison.Ordinal))
         {
             string key = path[Labels.Length..];
-            return _task is null ? ""
-                : ServiceLabels().TryGetValue(key, out string? value) ? Encode(value)
-                : IsLeftOut ? ""
-                : throw new FormatException($"the service has no label '{key}'");
+            if (_task is null)
+            {
+                return "";
+            }
+
+            if (ServiceLabels().TryGetValue(key, out string? value))
+            {
+                return Encode(value);
+            }
+
+            if (IsLeftOut)
+            {
+                return "";
+            }
+
+            throw new FormatException($"the service has no label '{key}'");
         }
 
         return path == ".Service.Labels"

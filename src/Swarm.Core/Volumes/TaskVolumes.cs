@@ -48,9 +48,17 @@ public static class TaskVolumes
     public static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return task.Volumes.Count > 0 ? task.Volumes
-            : task.Annotations?.Labels.TryGetValue(Label, out string? text) == true ? Parse(text)
-            : [];
+        if (task.Volumes.Count > 0)
+        {
+            return task.Volumes;
+        }
+
+        if (task.Annotations?.Labels.TryGetValue(Label, out string? text) == true)
+        {
+            return Parse(text);
+        }
+
+        return [];
     }
 
     /// <summary>Creates a copy of a task with the volumes that the scheduler selected.</summary>

@@ -23,7 +23,8 @@ internal sealed class PlacementForecast
 
     public PlacementForecast(ClusterSnapshot state)
     {
-        (_now, _tasks) = (state.Now, state.Tasks);
+        _now = state.Now;
+        _tasks = state.Tasks;
         _names = state.Nodes.ToDictionary(static n => n.Id, NodeRows.NameOf, StringComparer.Ordinal);
 
         // Cluster volumes are not part of the state here. Without them, their filter would reject all nodes.

@@ -122,20 +122,31 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         ServiceSpec? after = revision is null ? ServiceRevisions.Redact(service.PreviousSpec) : revision.Spec;
         if (after is null || after.Equals(before))
         {
-            string problem =
-                after is not null ? "already has these settings"
-                : revision is null ? "has no earlier settings"
-                : string.Create(
+            string problem;
+            if (after is not null)
+            {
+                problem = "already has these settings";
+            }
+            else if (revision is null)
+            {
+                problem = "has no earlier settings";
+            }
+            else
+            {
+                problem = string.Create(
                     CultureInfo.InvariantCulture,
                     $"cannot return to revision {revision.Number}, because its settings were too large"
                 );
+            }
+
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} {problem}");
         }
 
         List<string> effects = [],
             warnings = [];
         AddScaling(after, effects, warnings);
-        (ulong? now, ulong? then) = (before.Replicated?.Replicas, after.Replicated?.Replicas);
+        ulong? now = before.Replicated?.Replicas;
+        ulong? then = after.Replicated?.Replicas;
         if (now != then && (now == 0 || then == 0))
         {
             // No task stays or is replaced.
@@ -305,10 +316,20 @@ internal static class UpdateEffects
         bool isAtOnce = parallelism == 0 || parallelism >= (ulong)tasks;
         bool startsFirst = config?.Order == UpdateConfig.Types.UpdateOrder.StartFirst;
         TimeSpan delay = (config?.Delay).OrDefault(TimeSpan.Zero);
-        string pace =
-            tasks == 1 ? ""
-            : isAtOnce ? ", all at the same time"
-            : string.Create(CultureInfo.InvariantCulture, $", {parallelism} at a time");
+        string pace;
+        if (tasks == 1)
+        {
+            pace = "";
+        }
+        else if (isAtOnce)
+        {
+            pace = ", all at the same time";
+        }
+        else
+        {
+            pace = string.Create(CultureInfo.InvariantCulture, $", {parallelism} at a time");
+        }
+
         string pause =
             delay > TimeSpan.Zero && !isAtOnce
                 ? string.Create(CultureInfo.InvariantCulture, $", with a delay of {delay.TotalSeconds:0.###} s")

@@ -96,7 +96,9 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
         {
             if (state.Remove(viewer))
             {
-                (stopFollowing, _stopFollowing, _state) = (_stopFollowing, null, null);
+                stopFollowing = _stopFollowing;
+                _stopFollowing = null;
+                _state = null;
             }
         }
 

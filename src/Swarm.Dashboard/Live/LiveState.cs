@@ -121,7 +121,8 @@ internal sealed class LiveState
         {
             if (tasks.Count > 0 || _taskUsage.Count > 0)
             {
-                (_usage, _taskUsage) = (usage, tasks);
+                _usage = usage;
+                _taskUsage = tasks;
                 SignalAll();
             }
         }
@@ -233,7 +234,8 @@ internal sealed class LiveViewer : IDisposable
             return false;
         }
 
-        (_changed, _problem) = (new HashSet<string>(StringComparer.Ordinal), problem);
+        _changed = new HashSet<string>(StringComparer.Ordinal);
+        _problem = problem;
         return true;
     }
 

@@ -170,9 +170,17 @@ internal sealed class LogNames(SwarmClient client)
         {
             ClusterTask task = await client.Tasks.GetAsync(id, cancellationToken);
             string service = task.ServiceAnnotations?.Name ?? "";
-            return service.Length == 0 ? TaskNaming.Name(task)
-                : task.Slot == 0 ? $"{service}.{node}"
-                : string.Create(CultureInfo.InvariantCulture, $"{service}.{task.Slot}");
+            if (service.Length == 0)
+            {
+                return TaskNaming.Name(task);
+            }
+
+            if (task.Slot == 0)
+            {
+                return $"{service}.{node}";
+            }
+
+            return string.Create(CultureInfo.InvariantCulture, $"{service}.{task.Slot}");
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {

@@ -71,11 +71,20 @@ internal sealed class ClusterRows : IClusterCopy
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
-        IStoreObject[] missing =
-            typeof(T) == typeof(Node) ? [.. _nodes.Values.Where(n => !ids.Contains(n.Id))]
-            : typeof(T) == typeof(Service)
-                ? [.. _groups.Values.Select(static g => g.Service).OfType<Service>().Where(s => !ids.Contains(s.Id))]
-            : [.. _groups.Values.SelectMany(static g => g.Tasks.Values).Where(t => !ids.Contains(t.Id))];
+        IStoreObject[] missing;
+        if (typeof(T) == typeof(Node))
+        {
+            missing = [.. _nodes.Values.Where(n => !ids.Contains(n.Id))];
+        }
+        else if (typeof(T) == typeof(Service))
+        {
+            missing = [.. _groups.Values.Select(static g => g.Service).OfType<Service>().Where(s => !ids.Contains(s.Id))];
+        }
+        else
+        {
+            missing = [.. _groups.Values.SelectMany(static g => g.Tasks.Values).Where(t => !ids.Contains(t.Id))];
+        }
+
         Array.ForEach(missing, Remove);
     }
 
@@ -292,8 +301,16 @@ internal static class TaskRows
     private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
         string own = TaskReasons.Of(task);
-        return own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete ? own
-            : TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous
-            : "";
+        if (own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete)
+        {
+            return own;
+        }
+
+        if (TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous)
+        {
+            return "previous task: " + previous;
+        }
+
+        return "";
     }
 }

@@ -59,10 +59,20 @@ internal static class NodeRows
         );
 
     /// <summary>Gets the name of a node: its own name, its hostname, or its id.</summary>
-    public static string NameOf(Node node) =>
-        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
-        : node.Description is { Hostname.Length: > 0 } host ? host.Hostname
-        : node.Id;
+    public static string NameOf(Node node)
+    {
+        if (node.Spec?.Annotations is { Name.Length: > 0 } own)
+        {
+            return own.Name;
+        }
+
+        if (node.Description is { Hostname.Length: > 0 } host)
+        {
+            return host.Hostname;
+        }
+
+        return node.Id;
+    }
 
     private static string DescribeLabels(Annotations? annotations) =>
         annotations is null

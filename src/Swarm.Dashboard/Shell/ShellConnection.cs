@@ -150,8 +150,18 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
             ? new TerminalSize { Columns = (uint)columns, Rows = (uint)rows }
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the terminal needs 1 to {MaxSize} columns and rows");
 
-    private static int ReadNumber(IQueryCollection query, string name, int otherwise) =>
-        query[name].ToString() is not { Length: > 0 } text ? otherwise
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
-        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number");
+    private static int ReadNumber(IQueryCollection query, string name, int otherwise)
+    {
+        if (query[name].ToString() is not { Length: > 0 } text)
+        {
+            return otherwise;
+        }
+
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number))
+        {
+            return number;
+        }
+
+        throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number");
+    }
 }

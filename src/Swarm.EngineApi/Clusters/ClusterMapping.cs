@@ -180,7 +180,8 @@ internal static class ClusterMapping
             CertificateAuthorityInfo issuer = OperatingSystemCertificateIssuer.Instance.ReadAuthority(
                 root.RootRotation?.CaCert ?? root.CaCert
             );
-            (info.CertIssuerSubject, info.CertIssuerPublicKey) = (issuer.Subject.ToByteArray(), issuer.PublicKey.ToByteArray());
+            info.CertIssuerSubject = issuer.Subject.ToByteArray();
+            info.CertIssuerPublicKey = issuer.PublicKey.ToByteArray();
         }
         catch (SwarmException)
         {

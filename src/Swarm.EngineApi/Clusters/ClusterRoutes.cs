@@ -55,7 +55,8 @@ internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership mem
         DockerInitRequest settings = await request.ReadAsync<DockerInitRequest>();
         if (request.Version < HasAddressPools)
         {
-            (settings.DefaultAddrPool, settings.SubnetSize) = (null, 0);
+            settings.DefaultAddrPool = null;
+            settings.SubnetSize = 0;
         }
 
         if (request.Version < HasDataPathPort)

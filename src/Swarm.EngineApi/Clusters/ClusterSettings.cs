@@ -56,7 +56,8 @@ internal static class ClusterSettings
         {
             // The option of the node names the machine, and the request selects the port.
             string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
-            (options.Listen, options.Advertise) = (listen.ToString(), advertise ?? own);
+            options.Listen = listen.ToString();
+            options.Advertise = advertise ?? own;
             options.DataPathAddress = dataPath ?? options.DataPathAddress;
             options.Availability = availability ?? options.Availability;
         };

@@ -117,12 +117,22 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
                 {
                     // The first item is the current state. Its newest objects are events since the last check. After a later reset, only
                     // the differences are known.
-                    IEnumerable<StoreChange> changes =
-                        !item.IsReset ? item.Changes
-                        : last is not null ? item.View.ChangesSince(last, EventMapping.Kinds)
-                        : item
+                    IEnumerable<StoreChange> changes;
+                    if (!item.IsReset)
+                    {
+                        changes = item.Changes;
+                    }
+                    else if (last is not null)
+                    {
+                        changes = item.View.ChangesSince(last, EventMapping.Kinds);
+                    }
+                    else
+                    {
+                        changes = item
                             .View.ChangesSince(StoreView.Empty, EventMapping.Kinds)
                             .Where(c => UnixTime.FromTimestamp(c.Subject.Meta?.CreatedAt) > checkedAt);
+                    }
+
                     last = item.View;
                     Publish(changes);
                 }

@@ -36,7 +36,8 @@ internal sealed class EngineLink : IDisposable
     /// <param name="time">The clock for time limits.</param>
     public EngineLink(DockerEngineConnector connector, TimeProvider time)
     {
-        (_connector, _time) = (connector, time);
+        _connector = connector;
+        _time = time;
         Client = CreateClient();
     }
 

@@ -37,13 +37,19 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
     public static ApiVersion Negotiate(string? requested)
     {
         ApiVersion version = requested is null ? Newest : Parse(requested);
-        return version < Oldest
-                ? throw EngineApiException.BadRequest(
-                    $"client version {requested} is too old. Minimum supported API version is {Oldest}, please upgrade your client to a newer version"
-                )
-            : version > Newest
-                ? throw EngineApiException.BadRequest($"client version {requested} is too new. Maximum supported API version is {Newest}")
-            : version;
+        if (version < Oldest)
+        {
+            throw EngineApiException.BadRequest(
+                $"client version {requested} is too old. Minimum supported API version is {Oldest}, please upgrade your client to a newer version"
+            );
+        }
+
+        if (version > Newest)
+        {
+            throw EngineApiException.BadRequest($"client version {requested} is too new. Maximum supported API version is {Newest}");
+        }
+
+        return version;
     }
 
     public int CompareTo(ApiVersion other) => (Major, Minor).CompareTo((other.Major, other.Minor));
@@ -51,10 +57,20 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
     public override string ToString() => $"{Major}.{Minor}";
 
     // A number without an end is newer than each version.
-    private static int ParseNumber(string digits) =>
-        digits.Length == 0 ? 0
-        : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
-        : int.MaxValue;
+    private static int ParseNumber(string digits)
+    {
+        if (digits.Length == 0)
+        {
+            return 0;
+        }
+
+        if (int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number))
+        {
+            return number;
+        }
+
+        return int.MaxValue;
+    }
 }
 
 /// <summary>Separates versions in paths from other names that start with the letter v, for example <c>/volumes</c>.</summary>

@@ -105,7 +105,8 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     public void SetBody(JsonObject body)
     {
         byte[] text = Encoding.UTF8.GetBytes(body.ToJsonString());
-        (http.Request.Body, http.Request.ContentLength) = (new MemoryStream(text, writable: false), text.Length);
+        http.Request.Body = new MemoryStream(text, writable: false);
+        http.Request.ContentLength = text.Length;
     }
 
     /// <summary>Reads the JSON body.</summary>
@@ -131,7 +132,9 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     public async Task WriteAsync(ReadOnlyMemory<byte> body, string contentType, int status = StatusCodes.Status200OK)
     {
         HttpResponse response = http.Response;
-        (response.StatusCode, response.ContentType, response.ContentLength) = (status, contentType, body.Length);
+        response.StatusCode = status;
+        response.ContentType = contentType;
+        response.ContentLength = body.Length;
         await response.Body.WriteAsync(body, Aborted);
     }
 

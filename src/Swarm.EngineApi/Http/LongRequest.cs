@@ -43,7 +43,8 @@ internal static class LongRequest
     public static async Task StartResponseAsync(HttpContext http, string contentType)
     {
         RemoveLimits(http);
-        (http.Response.StatusCode, http.Response.ContentType) = (StatusCodes.Status200OK, contentType);
+        http.Response.StatusCode = StatusCodes.Status200OK;
+        http.Response.ContentType = contentType;
         await http.Response.Body.FlushAsync(http.RequestAborted);
     }
 }

@@ -235,7 +235,8 @@ internal static class GoJsonErrors
     {
         var reader = new Utf8JsonReader(text);
         JsonElement value = JsonElement.ParseValue(ref reader);
-        (Type type, string field) = (message.Type, GoTypeNames.Get(message.Type));
+        Type type = message.Type;
+        string field = GoTypeNames.Get(message.Type);
         foreach (string name in path.Split('.').Skip(1))
         {
             JsonPropertyInfo? property = EngineJson
@@ -247,7 +248,8 @@ internal static class GoJsonErrors
             }
 
             value = value.EnumerateObject().LastOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
-            (type, field) = (Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType, $"{field}.{property.Name}");
+            type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
+            field = $"{field}.{property.Name}";
         }
 
         return GoTypes.TryGetValue(type, out string? goType) && DescribeKind(value, type) is { } kind

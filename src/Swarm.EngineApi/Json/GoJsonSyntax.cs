@@ -219,9 +219,12 @@ internal ref struct GoJsonSyntax
             _at++;
         }
 
-        return _at > start ? null
-            : _at == _text.Length ? IncompleteText
-            : Describe(context);
+        if (_at > start)
+        {
+            return null;
+        }
+
+        return _at == _text.Length ? IncompleteText : Describe(context);
     }
 
     private bool Skip(char expected)

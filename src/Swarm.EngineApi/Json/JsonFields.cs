@@ -53,11 +53,20 @@ internal static class JsonFields
     public static string GetText(this JsonNode? value, string name) => value.Get(name).AsText();
 
     /// <summary>Gets a whole number. 0 if there is none.</summary>
-    public static long GetNumber(this JsonNode? value, string name) =>
-        value.Get(name) is not JsonValue field ? 0
-        : field.TryGetValue(out long number) ? number
-        : field.TryGetValue(out int small) ? small
-        : 0;
+    public static long GetNumber(this JsonNode? value, string name)
+    {
+        if (value.Get(name) is not JsonValue field)
+        {
+            return 0;
+        }
+
+        if (field.TryGetValue(out long number))
+        {
+            return number;
+        }
+
+        return field.TryGetValue(out int small) ? small : 0;
+    }
 
     /// <summary>Gets the items of a list. None if there is no list.</summary>
     public static IEnumerable<JsonNode?> GetItems(this JsonNode? value, string name) => value.Get(name).AsItems();

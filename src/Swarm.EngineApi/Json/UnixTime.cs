@@ -51,12 +51,23 @@ internal static class UnixTime
 
     /// <summary>Parses the filter <c>until</c>: an age such as 24h, a date, or seconds since 1970.</summary>
     /// <exception cref="EngineApiException">The text has another form.</exception>
-    public static DateTimeOffset ParseUntil(string text, TimeProvider time) =>
-        GoDuration.TryParse(text, out TimeSpan age) ? time.GetUtcNow() - age
-        : text.Contains('-', StringComparison.Ordinal)
-        && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out DateTimeOffset date)
-            ? date
-        : ToTimestamp(Parse(text) ?? 0).ToDateTimeOffset();
+    public static DateTimeOffset ParseUntil(string text, TimeProvider time)
+    {
+        if (GoDuration.TryParse(text, out TimeSpan age))
+        {
+            return time.GetUtcNow() - age;
+        }
+
+        if (
+            text.Contains('-', StringComparison.Ordinal)
+            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out DateTimeOffset date)
+        )
+        {
+            return date;
+        }
+
+        return ToTimestamp(Parse(text) ?? 0).ToDateTimeOffset();
+    }
 
     /// <summary>Formats a time for a query to the Docker Engine.</summary>
     public static string Format(long time) =>

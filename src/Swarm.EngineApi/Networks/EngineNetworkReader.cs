@@ -88,7 +88,8 @@ internal static class EngineNetworkReader
         }
 
         JsonObject network = JsonObject.Create(found.RootElement.Clone())!;
-        (network["Scope"], network["Driver"]) = (NetworkResourceMapping.Scope, NetworkObjects.Overlay);
+        network["Scope"] = NetworkResourceMapping.Scope;
+        network["Driver"] = NetworkObjects.Overlay;
         network["Ingress"] = GetText(found.RootElement, "Name") == NetworkObjects.Ingress;
         using JsonDocument changed = JsonDocument.Parse(network.ToJsonString());
         return changed.RootElement.Clone();

@@ -328,12 +328,30 @@ internal static class AddressRangeRules
         }
     }
 
-    private static string? FindAddressProblem(string text, AddressBlock subnet) =>
-        text.Length == 0 ? null
-        : !AddressBlock.TryParseAddress(text, out IPAddress? address) ? "invalid address"
-        : AddressBlock.GetFamily(address) != subnet.Family ? $"parent subnet is an {subnet.Family} block"
-        : subnet.Contains(address) ? null
-        : $"parent subnet {subnet} doesn't contain this address";
+    private static string? FindAddressProblem(string text, AddressBlock subnet)
+    {
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
+        if (!AddressBlock.TryParseAddress(text, out IPAddress? address))
+        {
+            return "invalid address";
+        }
+
+        if (AddressBlock.GetFamily(address) != subnet.Family)
+        {
+            return $"parent subnet is an {subnet.Family} block";
+        }
+
+        if (subnet.Contains(address))
+        {
+            return null;
+        }
+
+        return $"parent subnet {subnet} doesn't contain this address";
+    }
 }
 
 /// <summary>Finds the nodes and services in a network, for <c>docker network inspect --verbose</c>.</summary>

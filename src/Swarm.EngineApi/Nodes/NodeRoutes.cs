@@ -96,12 +96,10 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
             throw EngineErrors.Create(StatusCode.Unknown, "update out of sequence");
         }
 
-        (stored.Annotations, stored.DesiredRole, stored.Membership, stored.Availability) = (
-            next.Annotations,
-            next.DesiredRole,
-            next.Membership,
-            next.Availability
-        );
+        stored.Annotations = next.Annotations;
+        stored.DesiredRole = next.DesiredRole;
+        stored.Membership = next.Membership;
+        stored.Availability = next.Availability;
     }
 
     private async Task RemoveAsync(EngineRequest request)

@@ -14,10 +14,20 @@ internal static class EnumText
     /// <param name="what">The name of the setting, for the error text.</param>
     /// <exception cref="EngineApiException">There is no such value. Docker ignores some of these errors.</exception>
     public static T Read<T>(string text, string what)
-        where T : struct, Enum =>
-        text.Length == 0 ? default
-        : TryRead(text, out T value) ? value
-        : throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
+        where T : struct, Enum
+    {
+        if (text.Length == 0)
+        {
+            return default;
+        }
+
+        if (TryRead(text, out T value))
+        {
+            return value;
+        }
+
+        throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
+    }
 
     /// <summary>Gets the value of a text, in any case. Numbers and empty texts have no value.</summary>
     /// <returns>True if there is such a value.</returns>

@@ -12,8 +12,10 @@ internal static class ObjectMapping
     public static T WithIdAndTimes<T>(this T message, IStoreObject stored)
         where T : DockerObject
     {
-        (message.Id, message.Version.Index) = (stored.Id, stored.Meta?.Version?.Index ?? 0);
-        (message.CreatedAt, message.UpdatedAt) = (GoTime.FormatStored(stored.Meta?.CreatedAt), GoTime.FormatStored(stored.Meta?.UpdatedAt));
+        message.Id = stored.Id;
+        message.Version.Index = stored.Meta?.Version?.Index ?? 0;
+        message.CreatedAt = GoTime.FormatStored(stored.Meta?.CreatedAt);
+        message.UpdatedAt = GoTime.FormatStored(stored.Meta?.UpdatedAt);
         return message;
     }
 

@@ -49,7 +49,8 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
     private DockerData<TSpec> Show(T stored, string name)
     {
         TSpec spec = ToDocker(stored);
-        (spec.Name, spec.Labels) = (name, ObjectMapping.CopyMap(VersionNames.GetAnnotations(stored)?.Labels));
+        spec.Name = name;
+        spec.Labels = ObjectMapping.CopyMap(VersionNames.GetAnnotations(stored)?.Labels);
         return new DockerData<TSpec> { Spec = spec }.WithIdAndTimes(stored);
     }
 

@@ -62,9 +62,12 @@ internal static class VersionNames
         where T : class, IStoreObject
     {
         DataVersion version = DataVersion.Of(GetAnnotations(data));
-        return GetVersions<T>(state, version.Name)[^1].Id == data.Id ? version.Name
-            : version.Number == 1 ? version.Name + FirstVersion
-            : data.Name;
+        if (GetVersions<T>(state, version.Name)[^1].Id == data.Id)
+        {
+            return version.Name;
+        }
+
+        return version.Number == 1 ? version.Name + FirstVersion : data.Name;
     }
 
     /// <summary>Gives the secrets and configs of a service the same names as in their lists.</summary>

@@ -88,10 +88,20 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     }
 
     // The docker command shows only the message of an update. The message of a failed update contains the id of a task.
-    private static string FindReason(Service service, ClusterTask[] tasks) =>
-        Array.Find(tasks, t => service.UpdateStatus.Message.Contains(t.Id, StringComparison.Ordinal)) is { } failed ? TaskReasons.Of(failed)
-        : service.UpdateStatus.State == UpdateState.Updating ? ServiceProgress.Of(service, tasks).Reason
-        : "";
+    private static string FindReason(Service service, ClusterTask[] tasks)
+    {
+        if (Array.Find(tasks, t => service.UpdateStatus.Message.Contains(t.Id, StringComparison.Ordinal)) is { } failed)
+        {
+            return TaskReasons.Of(failed);
+        }
+
+        if (service.UpdateStatus.State == UpdateState.Updating)
+        {
+            return ServiceProgress.Of(service, tasks).Reason;
+        }
+
+        return "";
+    }
 
     private async Task CreateAsync(EngineRequest request)
     {

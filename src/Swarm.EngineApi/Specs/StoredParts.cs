@@ -49,7 +49,8 @@ internal static class StoredParts
         if (stored.Resources is { } resources && (resources.SwapBytes is not null || resources.MemorySwappiness is not null))
         {
             sent.Resources ??= new ResourceRequirements();
-            (sent.Resources.SwapBytes, sent.Resources.MemorySwappiness) = (resources.SwapBytes, resources.MemorySwappiness);
+            sent.Resources.SwapBytes = resources.SwapBytes;
+            sent.Resources.MemorySwappiness = resources.MemorySwappiness;
         }
 
         sent.ResourceReferences.Add(stored.ResourceReferences.Clone());

@@ -61,7 +61,9 @@ internal static class VersionLimits
         {
             if (privileges is not null)
             {
-                (privileges.Seccomp, privileges.AppArmor, privileges.NoNewPrivileges) = (null, null, false);
+                privileges.Seccomp = null;
+                privileges.AppArmor = null;
+                privileges.NoNewPrivileges = false;
             }
 
             if (container.Healthcheck is { } health)

@@ -54,10 +54,16 @@ public sealed class StandaloneSwarmOptions
             }
         }
 
-        return Engines.GroupBy(static e => e.OriginalString).FirstOrDefault(static g => g.Count() > 1) is { } twice
-                ? $"the address {twice.Key} is listed twice."
-            : CheckInterval <= TimeSpan.Zero || ResponseTimeout <= TimeSpan.Zero || RetryDelay <= TimeSpan.Zero
-                ? "CheckInterval, ResponseTimeout and RetryDelay must be more than zero."
-            : null;
+        if (Engines.GroupBy(static e => e.OriginalString).FirstOrDefault(static g => g.Count() > 1) is { } twice)
+        {
+            return $"the address {twice.Key} is listed twice.";
+        }
+
+        if (CheckInterval <= TimeSpan.Zero || ResponseTimeout <= TimeSpan.Zero || RetryDelay <= TimeSpan.Zero)
+        {
+            return "CheckInterval, ResponseTimeout and RetryDelay must be more than zero.";
+        }
+
+        return null;
     }
 }

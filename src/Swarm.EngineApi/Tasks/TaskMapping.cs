@@ -66,13 +66,27 @@ internal static class TaskMapping
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
-        return reason.StartsWith("unhealthy container", StringComparison.Ordinal) ? "dockerexec: " + reason
-            : reason.Length > 0 || !slot.Any() ? reason
-            : task.ObservedState() == TaskState.Complete && task.JobIteration is null
-                ? "the work has ended, but only jobs complete: use --mode replicated-job"
-            : task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous
-                ? "previous task: " + previous
-            : "";
+        if (reason.StartsWith("unhealthy container", StringComparison.Ordinal))
+        {
+            return "dockerexec: " + reason;
+        }
+
+        if (reason.Length > 0 || !slot.Any())
+        {
+            return reason;
+        }
+
+        if (task.ObservedState() == TaskState.Complete && task.JobIteration is null)
+        {
+            return "the work has ended, but only jobs complete: use --mode replicated-job";
+        }
+
+        if (task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous)
+        {
+            return "previous task: " + previous;
+        }
+
+        return "";
     }
 }
 

@@ -62,10 +62,20 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
     // In a global service, each node is a slot.
     private static object GetSlot(ClusterTask task) => (task.ServiceId, task.Slot, task.Slot == 0 ? task.NodeId : "");
 
-    private static IEnumerable<ClusterTask> GetCandidates(IStoreReader state, string[] services, string[] nodes) =>
-        services.Length > 0 ? services.Distinct().SelectMany(state.TasksByService)
-        : nodes.Length > 0 ? nodes.Distinct().SelectMany(state.TasksByNode)
-        : state.All<ClusterTask>();
+    private static IEnumerable<ClusterTask> GetCandidates(IStoreReader state, string[] services, string[] nodes)
+    {
+        if (services.Length > 0)
+        {
+            return services.Distinct().SelectMany(state.TasksByService);
+        }
+
+        if (nodes.Length > 0)
+        {
+            return nodes.Distinct().SelectMany(state.TasksByNode);
+        }
+
+        return state.All<ClusterTask>();
+    }
 
     private static bool IsUpToDate(IStoreReader state, ClusterTask task) =>
         state.Get<Service>(task.ServiceId) is { } service && TaskFreshness.IsUpToDate(task, service, state.Get<Node>(task.NodeId));

@@ -47,7 +47,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <param name="logger">Receives problems with labels.</param>
     public GatewayConfigProvider(ISwarmEndpoints endpoints, TimeProvider time, ILogger<GatewayConfigProvider> logger)
     {
-        (_endpoints, _time, _logger) = (endpoints, time, logger);
+        _endpoints = endpoints;
+        _time = time;
+        _logger = logger;
         _config = new GatewayConfig([], _outdated.Token);
     }
 

@@ -73,7 +73,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
     /// <summary>Follows the certificates. Completes after <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
-        var delay = new GrowingDelay(time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
+        var delay = new ExponentialBackoff(time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
         string reported = "";
         while (!stop.IsCancellationRequested)
         {
@@ -87,7 +87,8 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                 var next = new Dictionary<string, ServedHost>(StringComparer.OrdinalIgnoreCase);
                 await foreach (HostChanges changes in call.ResponseStream.ReadAllAsync(stop))
                 {
-                    (hasResponded, reported) = (true, "");
+                    hasResponded = true;
+                    reported = "";
                     Apply(changes, next);
                 }
             }

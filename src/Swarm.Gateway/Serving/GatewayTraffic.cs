@@ -42,8 +42,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     public static Task WritePageAsync(HttpContext context)
     {
         HttpResponse response = context.Response;
-        (response.StatusCode, response.ContentType) = (StatusCodes.Status503ServiceUnavailable, "text/html; charset=utf-8");
-        (response.Headers.RetryAfter, response.Headers.CacheControl) = ("5", "no-store");
+        response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        response.ContentType = "text/html; charset=utf-8";
+        response.Headers.RetryAfter = "5";
+        response.Headers.CacheControl = "no-store";
         return response.WriteAsync(Page);
     }
 
@@ -72,7 +74,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                     };
                 }
 
-                (clients.WasUsed, clients.HasWaited) = (clients.Open > 0, clients.Waiting > 0);
+                clients.WasUsed = clients.Open > 0;
+                clients.HasWaited = clients.Waiting > 0;
                 RemoveIfUnused(id, clients);
             }
 
@@ -102,7 +105,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 _clients.Add(id, clients = new Clients());
             }
 
-            (clients.Open, clients.WasUsed) = (clients.Open + 1, true);
+            clients.Open = clients.Open + 1;
+            clients.WasUsed = true;
         }
 
         try
@@ -131,7 +135,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         IReverseProxyFeature proxy = context.GetReverseProxyFeature();
         long start = time.GetTimestamp();
         List<DestinationState>? failed = null;
-        GrowingDelay? delay = null;
+        ExponentialBackoff? delay = null;
         while (time.GetElapsedTime(start) < MaxWait && !context.RequestAborted.IsCancellationRequested)
         {
             Task changed = Volatile.Read(ref _changed).Task;
@@ -168,7 +172,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 }
 
                 // Without a health check, a task is RUNNING before it listens.
-                (failed, delay) = (null, delay ?? new GrowingDelay(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1)));
+                failed = null;
+                delay = delay ?? new ExponentialBackoff(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
                 await Task.Delay(delay.Next(), time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
@@ -234,7 +239,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
             }
 
             isFirst = !clients.HasWaited;
-            (clients.Waiting, clients.HasWaited) = (clients.Waiting + 1, true);
+            clients.Waiting = clients.Waiting + 1;
+            clients.HasWaited = true;
         }
 
         Task waiting = changed.WaitAsync(limit, time, context.RequestAborted);
@@ -246,7 +252,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            (clients.Waiting, clients.LastWait) = (clients.Waiting - 1, time.GetTimestamp());
+            clients.Waiting = clients.Waiting - 1;
+            clients.LastWait = time.GetTimestamp();
         }
 
         return waiting.IsCompletedSuccessfully;

@@ -163,9 +163,17 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
             return "SwarmNodeOptions.JoinToken";
         }
 
-        return dependencies.JoinTokens is not { } tokens || await tokens.GetTokenAsync(cancellationToken) is null ? null
-            : tokens is JoinFile file ? file.FullPath
-            : "from the provider of join tokens";
+        if (dependencies.JoinTokens is not { } tokens || await tokens.GetTokenAsync(cancellationToken) is null)
+        {
+            return null;
+        }
+
+        if (tokens is JoinFile file)
+        {
+            return file.FullPath;
+        }
+
+        return "from the provider of join tokens";
     }
 
     private async Task<bool> IsReachableAsync(string address, CancellationToken cancellationToken)
@@ -194,7 +202,7 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         RequireSources(configuredToken);
         using var limit = new CancellationTokenSource(options.ClusterTimeout, dependencies.Mailboxes.Time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
-        var delay = new GrowingDelay(dependencies.Mailboxes.Time, FirstRetryDelay, MaxRetryDelay);
+        var delay = new ExponentialBackoff(dependencies.Mailboxes.Time, FirstRetryDelay, MaxRetryDelay);
         try
         {
             while (true)

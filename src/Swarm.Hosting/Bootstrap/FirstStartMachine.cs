@@ -135,23 +135,35 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             missing.Any(static r => r.IsMistake)
         );
 
-    private PeerReply Check(PeerReply reply) =>
-        reply.State is not { } state ? reply
-        : state.Address != reply.Address
-            ? new(
+    private PeerReply Check(PeerReply reply)
+    {
+        if (reply.State is not { } state)
+        {
+            return reply;
+        }
+
+        if (state.Address != reply.Address)
+        {
+            return new(
                 reply.Address,
                 null,
                 $"the node {state.Address} responds at this address. Check the addresses of the machines",
                 IsMistake: true
-            )
-        : !state.Peers.SequenceEqual(Peers)
-            ? new(
+            );
+        }
+
+        if (!state.Peers.SequenceEqual(Peers))
+        {
+            return new(
                 reply.Address,
                 null,
                 $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines",
                 IsMistake: true
-            )
-        : reply;
+            );
+        }
+
+        return reply;
+    }
 }
 
 /// <summary>The result of a request to a peer.</summary>

@@ -151,7 +151,8 @@ internal sealed class FormationCalls(string secret, IRpcTransport transport, Cer
             }
 
             PeerStateResponse state = getState().Clone();
-            (state.Proof, state.Time) = (calls.Prove(Server, root, request), Timestamp.FromDateTimeOffset(time.GetUtcNow()));
+            state.Proof = calls.Prove(Server, root, request);
+            state.Time = Timestamp.FromDateTimeOffset(time.GetUtcNow());
             return Task.FromResult(state);
         }
 

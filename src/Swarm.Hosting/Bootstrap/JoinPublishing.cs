@@ -97,7 +97,8 @@ internal sealed class JoinPublishing(SwarmManager manager, IJoinTokenPublisher p
         try
         {
             await publisher.PublishAsync(token, addresses, stopping);
-            (_published, _problem) = (current, "");
+            _published = current;
+            _problem = "";
         }
         catch (Exception e) when (e is not OperationCanceledException || !stopping.IsCancellationRequested)
         {

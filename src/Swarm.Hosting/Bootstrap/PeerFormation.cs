@@ -58,7 +58,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         try
         {
             string own = await WaitForOwnEntryAsync(linked.Token);
-            var delay = new GrowingDelay(context.Time, RoundDelay, MaxJoinDelay);
+            var delay = new ExponentialBackoff(context.Time, RoundDelay, MaxJoinDelay);
             while (await AskUntilDecidedAsync(own, linked.Token) is FirstStartStep.Join join)
             {
                 // The error of the previous attempt stays visible, because it says what to do.
@@ -171,7 +171,8 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     private void UseAddresses(string listen, string advertise)
     {
         SwarmNodeOptions options = context.Options.Copy();
-        (options.Listen, options.Advertise) = (listen, advertise);
+        options.Listen = listen;
+        options.Advertise = advertise;
         context.Options = options;
     }
 

@@ -77,7 +77,8 @@ internal sealed class CertificateRenewer(
     public void OnNodeChanged(Node node)
     {
         _renewalRequested = node.Certificate?.Status?.State == IssuanceStatus.Types.State.Rotate;
-        (_role, _roleSinceRequest) = (node.Role, node.Role);
+        _role = node.Role;
+        _roleSinceRequest = node.Role;
         if (IsRenewalNeeded())
         {
             Renew();
@@ -85,7 +86,11 @@ internal sealed class CertificateRenewer(
     }
 
     /// <summary>The other managers accepted this manager. So its role is manager now.</summary>
-    public void OnManagerAccepted() => (_role, _roleSinceRequest) = (NodeRole.Manager, NodeRole.Manager);
+    public void OnManagerAccepted()
+    {
+        _role = NodeRole.Manager;
+        _roleSinceRequest = NodeRole.Manager;
+    }
 
     public void OnRootChanged(ByteString rootPem)
     {
@@ -138,10 +143,15 @@ internal sealed class CertificateRenewer(
         // Timers support at most 49 days. A longer delay is divided into steps.
         TimeSpan step = TimeSpan.FromDays(30);
         bool isLastStep = wait <= step;
-        wait =
-            wait < TimeSpan.Zero ? TimeSpan.Zero
-            : isLastStep ? wait
-            : step;
+        if (wait < TimeSpan.Zero)
+        {
+            wait = TimeSpan.Zero;
+        }
+        else if (!isLastStep)
+        {
+            wait = step;
+        }
+
         _timer?.Dispose();
         _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(isLastStep ? Renew : Schedule), null, wait, Timeout.InfiniteTimeSpan);
     }
@@ -174,7 +184,8 @@ internal sealed class CertificateRenewer(
         if (!_renewing && !_stopping.IsCancellationRequested)
         {
             _renewing = true;
-            (_renewalRequested, _roleSinceRequest) = (false, null);
+            _renewalRequested = false;
+            _roleSinceRequest = null;
             _renewal = RenewAsync();
         }
     }
@@ -198,7 +209,8 @@ internal sealed class CertificateRenewer(
             else
             {
                 Replace(WithNewestRoot(renewed));
-                (IsTemporary, _isClockBehind) = (false, mailbox.Time.GetUtcNow() < renewed.NotBefore);
+                IsTemporary = false;
+                _isClockBehind = mailbox.Time.GetUtcNow() < renewed.NotBefore;
                 telemetry?.Renewal("");
                 HostingLog.Renewed(logger, renewed.NotAfter);
             }

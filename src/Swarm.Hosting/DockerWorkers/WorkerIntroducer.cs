@@ -57,7 +57,11 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         ILogger logger
     )
     {
-        (_options, _writer, _mailbox, _address, _logger) = (options, writer, mailbox, address, logger);
+        _options = options;
+        _writer = writer;
+        _mailbox = mailbox;
+        _address = address;
+        _logger = logger;
         _core = new WorkerIntroduction(options, seed);
         _connections = new ForwardedConnections(options, OpenAsync, CloseAsync, _stopping.Token);
         _timer = mailbox.Time.CreateTimer(
@@ -227,7 +231,8 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
             return;
         }
 
-        (_listener, _hasFailed) = (listener, false);
+        _listener = listener;
+        _hasFailed = false;
         WorkerIntroducerLog.Listens(_logger, _options.Port);
 
         // Bytes are copied outside of the mailbox.

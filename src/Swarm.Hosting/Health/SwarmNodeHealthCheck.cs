@@ -34,10 +34,20 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             failures.Length + warnings.Length == 0
                 ? $"session with the manager at {status.SessionManager}"
                 : string.Join("; ", failures.Concat(warnings));
-        HealthStatus health =
-            failures.Length > 0 ? failure
-            : warnings.Length > 0 ? HealthStatus.Degraded
-            : HealthStatus.Healthy;
+        HealthStatus health;
+        if (failures.Length > 0)
+        {
+            health = failure;
+        }
+        else if (warnings.Length > 0)
+        {
+            health = HealthStatus.Degraded;
+        }
+        else
+        {
+            health = HealthStatus.Healthy;
+        }
+
         return new HealthCheckResult(health, description, data: Data(status));
     }
 
@@ -45,9 +55,19 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
     {
         if (status.Phase != SwarmNodePhase.Running)
         {
-            yield return status.StateReason.Length == 0 ? $"the node is not running: {status.Phase}"
-            : status.Phase == SwarmNodePhase.Starting ? status.StateReason
-            : $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
+            if (status.StateReason.Length == 0)
+            {
+                yield return $"the node is not running: {status.Phase}";
+            }
+            else if (status.Phase == SwarmNodePhase.Starting)
+            {
+                yield return status.StateReason;
+            }
+            else
+            {
+                yield return $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
+            }
+
             yield break;
         }
 

@@ -57,7 +57,15 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     public void SaveClusterMarker(string clusterId) => _marker = new ClusterMarker(clusterId, "memory");
 
     /// <inheritdoc/>
-    public void Clear() => (_credentials, _root, _managers, _marker, _addresses, _port) = (null, null, [], null, null, 0);
+    public void Clear()
+    {
+        _credentials = null;
+        _root = null;
+        _managers = [];
+        _marker = null;
+        _addresses = null;
+        _port = 0;
+    }
 
     /// <summary>Creates a copy, like a backup of the state directory.</summary>
     internal InMemoryNodeIdentityStore Copy() => (InMemoryNodeIdentityStore)MemberwiseClone();

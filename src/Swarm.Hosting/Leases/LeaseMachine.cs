@@ -68,13 +68,15 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
         switch (input)
         {
             case LeaseInput.Responded responded when _call is { } call:
-                (_call, _failures) = (null, 0);
+                _call = null;
+                _failures = 0;
                 OnResponse(call, responded, now);
                 _nextCall = Array.Exists(_leases, static lease => lease.MustRelease) ? now : GetNextCall(responded, now);
                 break;
             case LeaseInput.CallFailed:
                 _failures = Math.Min(_failures + 1, RetrySteps);
-                (_call, _nextCall) = (null, now + (LeaseTimes.RetryDelay * _failures / RetrySteps));
+                _call = null;
+                _nextCall = now + (LeaseTimes.RetryDelay * _failures / RetrySteps);
                 OnCallFailed();
                 break;
             case LeaseInput.WorkEnded ended:
@@ -82,7 +84,8 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
                 _nextCall = now;
                 break;
             case LeaseInput.Stopped:
-                (_isShutdown, _nextCall) = (true, now);
+                _isShutdown = true;
+                _nextCall = now;
                 break;
             default:
                 break;
@@ -138,7 +141,8 @@ internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
         if (wanted.Length > 0 || released.Length > 0)
         {
             string[] movable = [.. _leases.Where(lease => lease.CanMove && !_isShutdown).Select(static lease => lease.Name)];
-            (_call, _sent) = (new LeaseOutput.Call(wanted, released, movable), now);
+            _call = new LeaseOutput.Call(wanted, released, movable);
+            _sent = now;
             _outputs.Add(_call);
         }
     }

@@ -51,14 +51,12 @@ internal sealed class LeaseRunner : IAsyncDisposable
     )
     {
         _times = times ?? LeaseTimes.Default;
-        (_machine, _connect, _run, _mailboxes, _holderId, _logger) = (
-            new LeaseMachine(names, _times),
-            connect,
-            run,
-            mailboxes,
-            holderId,
-            logger
-        );
+        _machine = new LeaseMachine(names, _times);
+        _connect = connect;
+        _run = run;
+        _mailboxes = mailboxes;
+        _holderId = holderId;
+        _logger = logger;
         _mailbox = mailboxes.Create("leases");
         _clock = new LeaseClock(_mailbox.Time);
         _timer = _mailbox.Time.CreateTimer(
@@ -309,7 +307,8 @@ internal sealed class LeaseClock(TimeProvider time)
             DateTimeOffset system = time.GetUtcNow();
             TimeSpan counted = time.GetElapsedTime(_count, count);
             _now += system - _system > counted ? system - _system : counted;
-            (_count, _system) = (count, system);
+            _count = count;
+            _system = system;
             return _now;
         }
     }

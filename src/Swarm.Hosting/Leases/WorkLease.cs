@@ -47,19 +47,37 @@ internal sealed class WorkLease(string name, LeaseTimes times)
     public bool CanMove => _stage is Stage.Idle or Stage.Running;
 
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
-    public DateTimeOffset? NextDue =>
-        !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
-        : _stage == Stage.Stopping ? GetOverdueTime(renewed)
-        : renewed + times.StopAfter;
+    public DateTimeOffset? NextDue
+    {
+        get
+        {
+            if (!IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue)
+            {
+                return null;
+            }
+
+            if (_stage == Stage.Stopping)
+            {
+                return GetOverdueTime(renewed);
+            }
+
+            return renewed + times.StopAfter;
+        }
+    }
 
     private bool IsInUse => IsRunning || _stage == Stage.Completed;
 
     /// <summary>Gets the earliest time of the next request for this lease. Null if no request is necessary.</summary>
     /// <param name="isShutdown">True if the host is stopping.</param>
-    public DateTimeOffset? GetCallTime(bool isShutdown) =>
-        MustRelease || IsInUse ? DateTimeOffset.MinValue
-        : isShutdown ? null
-        : _retryAfter;
+    public DateTimeOffset? GetCallTime(bool isShutdown)
+    {
+        if (MustRelease || IsInUse)
+        {
+            return DateTimeOffset.MinValue;
+        }
+
+        return isShutdown ? null : _retryAfter;
+    }
 
     /// <summary>Gets whether a request must renew or acquire the lease.</summary>
     /// <param name="isShutdown">True if the host is stopping.</param>
@@ -96,11 +114,14 @@ internal sealed class WorkLease(string name, LeaseTimes times)
         else if (isShutdown || number == Term)
         {
             // Work starts only once in each term. A new leader may not know that this node released the lease.
-            (Term, _stage) = (number, Stage.Releasing);
+            Term = number;
+            _stage = Stage.Releasing;
         }
         else if (now < sent + times.StopAfter)
         {
-            (Term, _renewed, _stage) = (number, sent, Stage.Running);
+            Term = number;
+            _renewed = sent;
+            _stage = Stage.Running;
             outputs.Add(new LeaseOutput.Start(name, number));
         }
     }
@@ -146,7 +167,8 @@ internal sealed class WorkLease(string name, LeaseTimes times)
         }
         else if (mustStop && _stage is Stage.Running or Stage.Lost)
         {
-            (_stage, _stopRequested) = (Stage.Stopping, now);
+            _stage = Stage.Stopping;
+            _stopRequested = now;
             outputs.Add(new LeaseOutput.Stop(name, isShutdown));
         }
 

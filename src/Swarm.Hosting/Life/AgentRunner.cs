@@ -45,7 +45,8 @@ internal sealed class AgentRunner(
     /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
     public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, CancellationToken stopping)
     {
-        (_renewer, _stopping) = (renewer, stopping);
+        _renewer = renewer;
+        _stopping = stopping;
 
         // A manager needs no other manager.
         bool isManager = context.Current.Role == NodeRole.Manager;

@@ -33,11 +33,28 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     private bool _isNewCluster;
 
     /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
-    public EntryKind Configured =>
-        context.Options.IsClusterOptional ? EntryKind.None
-        : context.Peers is not null ? EntryKind.Join
-        : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create
-        : EntryKind.Join;
+    public EntryKind Configured
+    {
+        get
+        {
+            if (context.Options.IsClusterOptional)
+            {
+                return EntryKind.None;
+            }
+
+            if (context.Peers is not null)
+            {
+                return EntryKind.Join;
+            }
+
+            if (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst)
+            {
+                return EntryKind.Create;
+            }
+
+            return EntryKind.Join;
+        }
+    }
 
     /// <summary>Gets whether the certificate of the last start is only in memory, because this manager has issued it itself.</summary>
     public bool HasTemporaryCertificate { get; private set; }
@@ -54,7 +71,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     public (ClusterBootstrap? Bootstrap, bool IsNewCluster) TakeBootstrap()
     {
         (ClusterBootstrap? Bootstrap, bool IsNewCluster) taken = (_bootstrap, _isNewCluster);
-        (_bootstrap, _isNewCluster) = (null, false);
+        _bootstrap = null;
+        _isNewCluster = false;
         return taken;
     }
 
@@ -67,7 +85,9 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
             KestrelNodeTransport.RequireHome();
         }
 
-        (_bootstrap, _isNewCluster, HasTemporaryCertificate) = (null, false, false);
+        _bootstrap = null;
+        _isNewCluster = false;
+        HasTemporaryCertificate = false;
         if (Dependencies.ManagerState is { HasKeys: true })
         {
             // A locked node also reports its address.
@@ -127,7 +147,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
         ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
         HostingLog.ClusterStarts(context.Logger, made.ClusterId, made.Node.NodeId);
-        (_bootstrap, _isNewCluster) = (CreateBootstrap(made.ClusterId, made.Ca, made.Node), true);
+        _bootstrap = CreateBootstrap(made.ClusterId, made.Ca, made.Node);
+        _isNewCluster = true;
         context.Credentials.Replace(made.Node);
         return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
     }
@@ -136,10 +157,20 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     /// <param name="store">The state of the running manager part, or null.</param>
     /// <param name="cancellationToken">Cancels the call of an external authority.</param>
     /// <returns>The stored certificate, or one that this manager has issued itself. Null if there is none.</returns>
-    public async Task<NodeCredentials?> FindValidAsync(StoreView? store, CancellationToken cancellationToken) =>
-        Dependencies.Identity.Load(null) is { } saved && IsValidNow(saved) ? saved
-        : store is not null && context.Current.Role == NodeRole.Manager ? await IssueFromLogAsync(context.Current, store, cancellationToken)
-        : null;
+    public async Task<NodeCredentials?> FindValidAsync(StoreView? store, CancellationToken cancellationToken)
+    {
+        if (Dependencies.Identity.Load(null) is { } saved && IsValidNow(saved))
+        {
+            return saved;
+        }
+
+        if (store is not null && context.Current.Role == NodeRole.Manager)
+        {
+            return await IssueFromLogAsync(context.Current, store, cancellationToken);
+        }
+
+        return null;
+    }
 
     // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
     public void DeleteIdentity()
@@ -206,10 +237,20 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     }
 
     // Returns null if this node creates the cluster. The first node also joins if it has lost its state, but the other managers have it.
-    private async Task<NodeCredentials?> JoinWithTokenAsync(EntryKind kind, CancellationToken cancellationToken) =>
-        kind != EntryKind.Join && !(context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)) ? null
-        : context.IsDeclared ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
-        : await JoinKnownManagerAsync(cancellationToken);
+    private async Task<NodeCredentials?> JoinWithTokenAsync(EntryKind kind, CancellationToken cancellationToken)
+    {
+        if (kind != EntryKind.Join && !(context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)))
+        {
+            return null;
+        }
+
+        if (context.IsDeclared)
+        {
+            return await _formation!.WaitAndJoinAsync(Token, cancellationToken);
+        }
+
+        return await JoinKnownManagerAsync(cancellationToken);
+    }
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
     {

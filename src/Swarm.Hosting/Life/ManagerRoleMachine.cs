@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
@@ -91,10 +92,23 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     /// <summary>Gets whether the node can leave without a demotion: it is a worker, or it was removed.</summary>
     public bool IsOut => (Role != NodeRole.Manager && IsOff && _data == Data.None) || (IsNodeRemoved && _activity != Activity.Running);
 
-    public SwarmNodeState State =>
-        IsNodeRemoved ? SwarmNodeState.Removed
-        : Role == NodeRole.Manager ? SwarmNodeState.Manager
-        : SwarmNodeState.Worker;
+    public SwarmNodeState State
+    {
+        get
+        {
+            if (IsNodeRemoved)
+            {
+                return SwarmNodeState.Removed;
+            }
+
+            if (Role == NodeRole.Manager)
+            {
+                return SwarmNodeState.Manager;
+            }
+
+            return SwarmNodeState.Worker;
+        }
+    }
 
     /// <summary>Gets whether the node is a manager, and was not removed from the Raft group.</summary>
     public bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
@@ -120,7 +134,8 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
                 break;
             case NodeLifeInput.ManagerDataDeleted { Error: { } error }:
                 TimeSpan delay = DelayNextStart(error, now) ?? MaxRetryDelay;
-                (_activity, _nextDeletion) = (Activity.Off, now + delay);
+                _activity = Activity.Off;
+                _nextDeletion = now + delay;
                 outputs.Add(new NodeLifeOutput.ManagerFailed(error, delay, WasRunning: false));
                 break;
             case NodeLifeInput.ManagerDataDeleted:
@@ -207,7 +222,9 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
 
     public void OnStarted(bool isNews, DateTimeOffset now)
     {
-        (_activity, _runningSince, HasTried) = (_data == Data.OfRemovedMember ? Activity.MustStop : Activity.Running, now, true);
+        _activity = _data == Data.OfRemovedMember ? Activity.MustStop : Activity.Running;
+        _runningSince = now;
+        HasTried = true;
         if (MustWork)
         {
             outputs.Add(new NodeLifeOutput.ManagerWorks(isNews));
@@ -217,7 +234,8 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     /// <summary>The manager part could not start. The next attempt follows after a delay, except after a cancellation.</summary>
     public void OnStartFailed(Exception error, DateTimeOffset now)
     {
-        (_activity, HasTried) = (Activity.Off, true);
+        _activity = Activity.Off;
+        HasTried = true;
         if (error is SwarmException e && RpcErrors.IsNodeRemovedError(e.Code, e.Message))
         {
             _nextStart = now + MaxRetryDelay;
@@ -243,7 +261,8 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
             return;
         }
 
-        (_data, _activity) = (Data.OfRemovedMember, _activity == Activity.Running ? Activity.MustStop : _activity);
+        _data = Data.OfRemovedMember;
+        _activity = _activity == Activity.Running ? Activity.MustStop : _activity;
         if (withNode)
         {
             // A majority of the other members has said so.
@@ -270,7 +289,10 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
 
     private void OnDataDeleted(DateTimeOffset now)
     {
-        (_activity, _data, _failures, _nextStart) = (Activity.Off, Data.None, 0, now);
+        _activity = Activity.Off;
+        _data = Data.None;
+        _failures = 0;
+        _nextStart = now;
         outputs.Add(new NodeLifeOutput.ManagerEnded(IsWorker: Role != NodeRole.Manager));
 
         // A removed member was probably demoted. Its next certificate shows whether it must join again.
@@ -292,9 +314,10 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
         }
 
         // A manager that worked for a long time starts again quickly. If a disk stays full, each start fails soon.
-        (_failures, _runningSince) = (now - _runningSince > MaxRetryDelay ? 0 : _failures, null);
-        TimeSpan delay = FirstRetryDelay * (1 << Math.Min(_failures++, 6));
-        delay = delay < MaxRetryDelay ? delay : MaxRetryDelay;
+        _failures = now - _runningSince > MaxRetryDelay ? 0 : _failures;
+        _runningSince = null;
+        _failures++;
+        TimeSpan delay = ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, _failures);
         _nextStart = now + delay;
         return delay;
     }

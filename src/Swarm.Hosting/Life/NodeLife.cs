@@ -41,7 +41,8 @@ internal sealed class NodeLife : IDisposable
 
     public NodeLife(NodeContext context, NodeTelemetry telemetry)
     {
-        (_context, _telemetry) = (context, telemetry);
+        _context = context;
+        _telemetry = telemetry;
         _machine = new NodeLifeMachine(context.Dependencies.ManagerState is not null, context.Options.StartTimeout);
         _clock = new MonotonicClock(context.Time);
         _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
@@ -174,7 +175,8 @@ internal sealed class NodeLife : IDisposable
         while (_inputs.TryDequeue(out NodeLifeInput? next))
         {
             IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(next, _clock.Now);
-            (_telemetry.Phase, _telemetry.State) = (_machine.Phase, _machine.State);
+            _telemetry.Phase = _machine.Phase;
+            _telemetry.State = _machine.State;
             foreach (NodeLifeOutput output in outputs)
             {
                 try

@@ -69,11 +69,28 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     }
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
-    public SwarmNodeState State =>
-        IsLeaving ? SwarmNodeState.Leaving
-        : _stage != Stage.CreatingIdentity ? _manager?.State ?? _outside
-        : _enter.Otherwise == EntryKind.Create ? SwarmNodeState.Creating
-        : SwarmNodeState.Joining;
+    public SwarmNodeState State
+    {
+        get
+        {
+            if (IsLeaving)
+            {
+                return SwarmNodeState.Leaving;
+            }
+
+            if (_stage != Stage.CreatingIdentity)
+            {
+                return _manager?.State ?? _outside;
+            }
+
+            if (_enter.Otherwise == EntryKind.Create)
+            {
+                return SwarmNodeState.Creating;
+            }
+
+            return SwarmNodeState.Joining;
+        }
+    }
 
     /// <summary>Gets the phase of the node's parts.</summary>
     public SwarmNodePhase Phase { get; private set; }
@@ -182,22 +199,24 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 _outputs.Add(new NodeLifeOutput.CreateIdentity(_enter.Otherwise));
                 break;
             case NodeLifeInput.NoIdentity:
-                (_stage, _outside) = (Stage.Open, SwarmNodeState.NoCluster);
+                _stage = Stage.Open;
+                _outside = SwarmNodeState.NoCluster;
                 End(null);
                 break;
             case NodeLifeInput.Entered entered:
                 OnEntered(entered);
                 break;
             case NodeLifeInput.EntryFailed failed:
-                _outside =
-                    _ending is not null ? _outside
-                    : _stage == Stage.Loading ? SwarmNodeState.Failed
-                    : SwarmNodeState.NoCluster;
+                if (_ending is null)
+                {
+                    _outside = _stage == Stage.Loading ? SwarmNodeState.Failed : SwarmNodeState.NoCluster;
+                }
                 _stage = Stage.Open;
                 End(failed.Error);
                 break;
             case NodeLifeInput.AgentStarted:
-                (_agent, _isUsed) = (PartState.On, true);
+                _agent = PartState.On;
+                _isUsed = true;
                 break;
             case NodeLifeInput.AgentFailed failed:
                 _agent = PartState.Off;
@@ -373,15 +392,22 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         if (IsLeaving || IsRunning)
         {
-            _leave =
-                force ? LeaveStep.Force
-                : IsLeaving ? _leave
-                : LeaveStep.RequestDemotion;
+            if (force)
+            {
+                _leave = LeaveStep.Force;
+            }
+            else if (!IsLeaving)
+            {
+                _leave = LeaveStep.RequestDemotion;
+            }
+
             _call = UserCall.Leave;
         }
         else if (force && CanEnter && _outside is SwarmNodeState.Locked or SwarmNodeState.Failed)
         {
-            (_stage, _call, _leave) = (Stage.Open, UserCall.Leave, LeaveStep.Force);
+            _stage = Stage.Open;
+            _call = UserCall.Leave;
+            _leave = LeaveStep.Force;
             End(null, deletesState: true);
         }
         else
@@ -466,7 +492,8 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     private void EndCall(Exception? error)
     {
         _outputs.Add(new NodeLifeOutput.CallEnded(_call, error));
-        (_call, _startDeadline) = (UserCall.None, null);
+        _call = UserCall.None;
+        _startDeadline = null;
     }
 
     private void Reject(UserCall call, string reason) =>

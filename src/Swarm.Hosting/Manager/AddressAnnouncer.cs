@@ -47,7 +47,7 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
     private async Task AnnounceAsync()
     {
         string last = "";
-        var delay = new GrowingDelay(context.Time, FirstRetryDelay, MaxRetryDelay);
+        var delay = new ExponentialBackoff(context.Time, FirstRetryDelay, MaxRetryDelay);
         for (int next = 0; ; next++)
         {
             try

@@ -132,7 +132,8 @@ internal sealed class ManagerRunner(
             return;
         }
 
-        (_part, _running) = (null, null);
+        _part = null;
+        _running = null;
         address.Forget();
         IReadOnlyList<string> others = part.GetOthers(context.Current.NodeId);
         if (others.Count > 0)

@@ -104,9 +104,12 @@ internal sealed class LineLimit(TimeProvider time)
             double left = exists ? Math.Min(Burst, budget.Left + (time.GetElapsedTime(budget.Counted, now) / Interval)) : Burst;
             bool isWritten = left >= 1;
             budget = new Budget(isWritten ? left - 1 : left, now);
-            return !isWritten ? LineUse.Hidden
-                : budget.Left < 1 ? LineUse.LastOfMany
-                : LineUse.Written;
+            if (!isWritten)
+            {
+                return LineUse.Hidden;
+            }
+
+            return budget.Left < 1 ? LineUse.LastOfMany : LineUse.Written;
         }
     }
 

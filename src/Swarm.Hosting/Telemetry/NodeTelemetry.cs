@@ -100,7 +100,9 @@ internal sealed class NodeTelemetry : IDisposable
     public void Reset()
     {
         _session = new SessionState("", "");
-        (_renewalProblem, ManagerProblem, StateReason) = ("", "", "");
+        _renewalProblem = "";
+        ManagerProblem = "";
+        StateReason = "";
     }
 
     public void SessionOpened(string manager)

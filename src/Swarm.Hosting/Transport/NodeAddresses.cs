@@ -86,9 +86,17 @@ internal static class NodeAddresses
     public static string FindHost(string advertise, string listen)
     {
         string configured = advertise.Length > 0 ? advertise : listen;
-        return !IPEndPoint.TryParse(configured, out IPEndPoint? endpoint) ? configured[..Math.Max(0, configured.LastIndexOf(':'))]
-            : IsWildcard(endpoint.Address) || IPAddress.IsLoopback(endpoint.Address) ? ""
-            : endpoint.Address.ToString();
+        if (!IPEndPoint.TryParse(configured, out IPEndPoint? endpoint))
+        {
+            return configured[..Math.Max(0, configured.LastIndexOf(':'))];
+        }
+
+        if (IsWildcard(endpoint.Address) || IPAddress.IsLoopback(endpoint.Address))
+        {
+            return "";
+        }
+
+        return endpoint.Address.ToString();
     }
 
     /// <summary>Selects a free port of this machine, if possible the preferred port.</summary>

@@ -15,7 +15,11 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
     private readonly int[] _numbers;
     private readonly string[] _preRelease;
 
-    private ProgramVersion(int[] numbers, string[] preRelease) => (_numbers, _preRelease) = (numbers, preRelease);
+    private ProgramVersion(int[] numbers, string[] preRelease)
+    {
+        _numbers = numbers;
+        _preRelease = preRelease;
+    }
 
     /// <summary>
     /// Gets the version of the program that is running: the informational version of its entry assembly, or its assembly version. 0.0.0 if

@@ -34,7 +34,8 @@ internal sealed class ServiceDeclaration
     /// <param name="version">The version of the declaration.</param>
     public ServiceDeclaration(ServiceSpec spec, ProgramVersion version)
     {
-        (_declared, _version) = (spec.Clone(), version);
+        _declared = spec.Clone();
+        _version = version;
         Spec = spec.Clone();
         Spec.Annotations ??= new Annotations();
         if (Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic, Generic.Kind: RuntimePlugins.InProcess })
@@ -73,10 +74,22 @@ internal sealed class ServiceDeclaration
         }
 
         int order = _version.CompareTo(version);
-        return order > 0 ? DeclarationStatus.Newer
-            : order < 0 ? DeclarationStatus.Outdated
-            : label[1] == _digest ? DeclarationStatus.Current
-            : DeclarationStatus.Changed;
+        if (order > 0)
+        {
+            return DeclarationStatus.Newer;
+        }
+
+        if (order < 0)
+        {
+            return DeclarationStatus.Outdated;
+        }
+
+        if (label[1] == _digest)
+        {
+            return DeclarationStatus.Current;
+        }
+
+        return DeclarationStatus.Changed;
     }
 
     /// <summary>
@@ -116,8 +129,11 @@ internal sealed class ServiceDeclaration
         // This counter shows how often an operator has forced a run. Another value would start a run.
         TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
         ServiceSpec deployed = JobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
-        (stored.Annotations, stored.Task, stored.Endpoint) = (deployed.Annotations, task, Spec.Endpoint);
-        (stored.Update, stored.Rollback) = (Spec.Update, Spec.Rollback);
+        stored.Annotations = deployed.Annotations;
+        stored.Task = task;
+        stored.Endpoint = Spec.Endpoint;
+        stored.Update = Spec.Update;
+        stored.Rollback = Spec.Rollback;
         switch (Spec.ModeCase)
         {
             case ServiceSpec.ModeOneofCase.Replicated:

@@ -84,7 +84,7 @@ internal sealed class ServiceDeclarer(
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public async Task DeclareInBackgroundAsync(SwarmNode node, CancellationToken cancellationToken)
     {
-        var delay = new GrowingDelay(time, FirstRetryDelay, MaxRetryDelay);
+        var delay = new ExponentialBackoff(time, FirstRetryDelay, MaxRetryDelay);
         while (node.Manager is not null)
         {
             TimeSpan wait;

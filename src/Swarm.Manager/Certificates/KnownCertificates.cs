@@ -91,10 +91,20 @@ internal static class KnownCertificates
         }
 
         string former = GetLabel(description);
-        string used =
-            digest.Length > 0 ? digest
-            : former.Length > 0 || node.Certificate is not { Certificate_.IsEmpty: false } issued ? former
-            : PemCertificates.GetDigest(issued.Certificate_);
+        string used;
+        if (digest.Length > 0)
+        {
+            used = digest;
+        }
+        else if (former.Length > 0 || node.Certificate is not { Certificate_.IsEmpty: false } issued)
+        {
+            used = former;
+        }
+        else
+        {
+            used = PemCertificates.GetDigest(issued.Certificate_);
+        }
+
         return used == former ? node : node.WithDescription(WithLabel(description, used));
     }
 
@@ -112,10 +122,20 @@ internal static class KnownCertificates
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {
         string used = GetLabel(next);
-        string label =
-            used.Length == 0 && stored.Description is { } last ? GetLabel(last)
-            : IsIssued(stored, used) ? ""
-            : used;
+        string label;
+        if (used.Length == 0 && stored.Description is { } last)
+        {
+            label = GetLabel(last);
+        }
+        else if (IsIssued(stored, used))
+        {
+            label = "";
+        }
+        else
+        {
+            label = used;
+        }
+
         return label == used ? next : WithLabel(next, label);
     }
 

@@ -24,8 +24,11 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public RaftManagerGroup(ManagerConsensus consensus, ManagerContext context)
     {
-        (_consensus, _address) = (consensus, context.Options.AdvertiseAddress);
-        (IMailboxFactory mailboxes, ILoggerFactory loggers, StoreWriter writer) = (context.Mailboxes, context.Loggers, context.Writer);
+        _consensus = consensus;
+        _address = context.Options.AdvertiseAddress;
+        IMailboxFactory mailboxes = context.Mailboxes;
+        ILoggerFactory loggers = context.Loggers;
+        StoreWriter writer = context.Writer;
         ILogger logger = loggers.CreateLogger<SwarmManager>();
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, writer, consensus.Proposer);
         consensus.Proposer.LeaderHasChanged += OnLeaderChanged;

@@ -116,10 +116,20 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     private static string? Compare<T>(string name, T before, T after)
         where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";
 
-    private static string NameOf(Node node) =>
-        CallOrigin.Clean(ObjectNaming.GetName(node)) is { Length: > 0 } name ? name
-        : CallOrigin.Clean(node.Description?.Hostname ?? "") is { Length: > 0 } host ? host
-        : node.Id;
+    private static string NameOf(Node node)
+    {
+        if (CallOrigin.Clean(ObjectNaming.GetName(node)) is { Length: > 0 } name)
+        {
+            return name;
+        }
+
+        if (CallOrigin.Clean(node.Description?.Hostname ?? "") is { Length: > 0 } host)
+        {
+            return host;
+        }
+
+        return node.Id;
+    }
 
     // A manager has all keys of the cluster, so its origin is as reliable as its certificate. All other callers could name anybody.
     private string Describe(IStoreReader state, ICallerIdentity caller)
@@ -130,14 +140,30 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             : ManagedKinds.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
         if (caller.Role == CallerRole.Manager)
         {
-            return _origin.Tool.Length == 0 ? $"manager {name}".TrimEnd()
-                : _origin.User.Length == 0 ? $"{_origin.Tool} on {name}"
-                : $"{_origin.User} ({_origin.Tool} on {name})";
+            if (_origin.Tool.Length == 0)
+            {
+                return $"manager {name}".TrimEnd();
+            }
+
+            if (_origin.User.Length == 0)
+            {
+                return $"{_origin.Tool} on {name}";
+            }
+
+            return $"{_origin.User} ({_origin.Tool} on {name})";
         }
 
         string identity = $"{(node is null ? "client" : "worker")} {name}";
-        return _origin.Tool.Length == 0 ? identity
-            : _origin.User.Length == 0 ? $"{identity} (not verified: {_origin.Tool})"
-            : $"{identity} (not verified: {_origin.User}, {_origin.Tool})";
+        if (_origin.Tool.Length == 0)
+        {
+            return identity;
+        }
+
+        if (_origin.User.Length == 0)
+        {
+            return $"{identity} (not verified: {_origin.Tool})";
+        }
+
+        return $"{identity} (not verified: {_origin.User}, {_origin.Tool})";
     }
 }

@@ -134,8 +134,18 @@ internal static class NetworkCommands
             ? TaskNaming.Name(task)
             : $"{AttachedContainer.Describe(task)} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
 
-    private static string NameOf(Node node) =>
-        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name
-        : node.Description is { Hostname.Length: > 0 } machine ? machine.Hostname
-        : node.Id;
+    private static string NameOf(Node node)
+    {
+        if (node.Spec?.Annotations is { Name.Length: > 0 } own)
+        {
+            return own.Name;
+        }
+
+        if (node.Description is { Hostname.Length: > 0 } machine)
+        {
+            return machine.Hostname;
+        }
+
+        return node.Id;
+    }
 }

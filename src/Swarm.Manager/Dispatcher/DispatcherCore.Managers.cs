@@ -30,7 +30,8 @@ internal sealed partial class DispatcherCore
         _reports.Stop();
         OnReset(view, now);
         DisconnectSilentNodes(now);
-        (_isServing, _directory) = (true, new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now));
+        _isServing = true;
+        _directory = new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now);
         foreach (NodeSession session in _sessions.Connected.ToArray())
         {
             session.IsReported = false;
@@ -49,7 +50,8 @@ internal sealed partial class DispatcherCore
         }
 
         _directory.CloseLinks();
-        (_lostInEarlierTerms, _directory) = (LostNodes, null);
+        _lostInEarlierTerms = LostNodes;
+        _directory = null;
         if (CanFollow)
         {
             _outputs.Add(new DispatcherOutput.ExpectLeader());

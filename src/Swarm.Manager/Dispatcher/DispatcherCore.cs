@@ -39,7 +39,8 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <param name="ids">Creates session ids.</param>
     public DispatcherCore(DispatcherOptions options, string managerNodeId, SeededRandom random, IIdGenerator ids)
     {
-        (_options, _managerNodeId) = (options, managerNodeId);
+        _options = options;
+        _managerNodeId = managerNodeId;
         _heartbeats = new Heartbeats(options, random);
         _sessions = new NodeSessions(options, ids, _outputs);
         _secrets = new DriverSecrets(options, managerNodeId, _outputs);
@@ -232,11 +233,22 @@ internal sealed partial class DispatcherCore : IReactorCore
             _assignments.Close(nodeId, ReactorErrors.MustDisconnect());
         }
 
-        (session.Address, session.Description, session.Problem) = (addr, description, (description ?? node.Description).GetProblem());
-        session.PortWait =
-            !_portWaits.OnSession(node, description, addr, _sessions.Managers) ? PortWait.None
-            : DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)) ? PortWait.KeysAndTasks
-            : PortWait.Keys;
+        session.Address = addr;
+        session.Description = description;
+        session.Problem = (description ?? node.Description).GetProblem();
+        if (!_portWaits.OnSession(node, description, addr, _sessions.Managers))
+        {
+            session.PortWait = PortWait.None;
+        }
+        else if (DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)))
+        {
+            session.PortWait = PortWait.KeysAndTasks;
+        }
+        else
+        {
+            session.PortWait = PortWait.Keys;
+        }
+
         ResumeAssignments(nodeId, now);
         _heartbeats.OnConnected(nodeId, now);
         Report(session, now);
@@ -287,7 +299,8 @@ internal sealed partial class DispatcherCore : IReactorCore
         session.ExpectHeartbeat(period, now);
         if (session.MustAnnounceUntil <= now && session.IsConnected)
         {
-            (session.IsLeaving, session.MustAnnounceUntil) = (false, null);
+            session.IsLeaving = false;
+            session.MustAnnounceUntil = null;
             Report(session, now);
         }
 
@@ -306,7 +319,8 @@ internal sealed partial class DispatcherCore : IReactorCore
     public void OnNodeShutdown(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
         NodeSession session = CheckSession(nodeId, sessionId);
-        (session.IsLeaving, session.MustAnnounceUntil) = (true, null);
+        session.IsLeaving = true;
+        session.MustAnnounceUntil = null;
         Announce(request, session, now);
     }
 

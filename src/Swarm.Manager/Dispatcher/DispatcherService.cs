@@ -59,7 +59,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         options.Validate();
         _options = options;
         _writer = writer;
-        (_managerNodeId, _localAddr) = (managerNodeId, GetHost(advertiseAddress));
+        _managerNodeId = managerNodeId;
+        _localAddr = GetHost(advertiseAddress);
         _core = new DispatcherCore(options, managerNodeId, new SeededRandom(seed), ids);
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = UpdateStatistics };
     }

@@ -123,7 +123,8 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
                 if (bytes > MaxMessageBytes)
                 {
                     await responseStream.WriteAsync(message, CancellationToken.None);
-                    (message, bytes) = (new HostChanges(), 0);
+                    message = new HostChanges();
+                    bytes = 0;
                 }
 
                 message.Changed.Add(host);
@@ -132,11 +133,13 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
 
             if (message.Changed.Count + message.Removed.Count > 0 || current != thumbprint)
             {
-                (message.IsComplete, message.AccountThumbprint) = (true, current);
+                message.IsComplete = true;
+                message.AccountThumbprint = current;
                 await responseStream.WriteAsync(message, CancellationToken.None);
             }
 
-            (sent, thumbprint) = (hosts, current);
+            sent = hosts;
+            thumbprint = current;
         }
     }
 

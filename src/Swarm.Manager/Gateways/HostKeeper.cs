@@ -132,7 +132,8 @@ internal sealed class HostKeeper(
     // Returns the time until the next run. Null if only a change can give new work.
     private async Task<TimeSpan?> ReconcileAsync()
     {
-        (StoreView state, DateTimeOffset now) = (writer.Committed, mailbox.Time.GetUtcNow());
+        StoreView state = writer.Committed;
+        DateTimeOffset now = mailbox.Time.GetUtcNow();
         List<HostStatus> plan = _planner.Plan(state, now, gateways.IsAnyConnected);
         _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostSecrets.Prefix).Any();
         foreach (HostStatus status in plan.Where(s => !s.Equals(Find(state, s.Host))))
@@ -179,9 +180,17 @@ internal sealed class HostKeeper(
         }
 
         // Timers round down to milliseconds.
-        return !_hasHosts ? null
-            : wait > TimeSpan.Zero && wait < MaxWait ? wait + TimeSpan.FromMilliseconds(1)
-            : MaxWait;
+        if (!_hasHosts)
+        {
+            return null;
+        }
+
+        if (wait > TimeSpan.Zero && wait < MaxWait)
+        {
+            return wait + TimeSpan.FromMilliseconds(1);
+        }
+
+        return MaxWait;
     }
 
     private async Task OrderAsync(AcmeSettings settings, string accountKey, string host, FailedOrder? before)
@@ -208,12 +217,25 @@ internal sealed class HostKeeper(
         (string host, string authority, FailedOrder? before, AcmeResult result) = outcome;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
         HostValidity? validity = HostSecrets.ReadPem(result.Pem, host);
-        string error =
-            result.Error.Length > 0 ? result.Error
-            : validity is not { } valid ? "the authority has sent a certificate that does not belong to the request"
-            : valid.RenewAt <= now || valid.Start - AcmeClient.MaxClockSkew >= now
-                ? $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers"
-            : "";
+        string error;
+        if (result.Error.Length > 0)
+        {
+            error = result.Error;
+        }
+        else if (validity is not { } valid)
+        {
+            error = "the authority has sent a certificate that does not belong to the request";
+        }
+        else if (valid.RenewAt <= now || valid.Start - AcmeClient.MaxClockSkew >= now)
+        {
+            error =
+                $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers";
+        }
+        else
+        {
+            error = "";
+        }
+
         HostStatus? status = Find(writer.Committed, host);
         FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(before, authority, result with { Error = error }, now);
         status?.Failure = failure;

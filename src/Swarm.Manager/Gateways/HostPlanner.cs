@@ -65,10 +65,15 @@ internal sealed class HostPlanner
     {
         uint count = (before?.Count ?? 0) + 1;
         TimeSpan delay = count > MaxHourlyAttempts ? TimeSpan.FromDays(1) : RetryDelays[Math.Min(count, RetryDelays.Length) - 1];
-        delay =
-            result.RetryAfter > MaxRetryDelay ? MaxRetryDelay
-            : result.RetryAfter > delay ? result.RetryAfter
-            : delay;
+        if (result.RetryAfter > MaxRetryDelay)
+        {
+            delay = MaxRetryDelay;
+        }
+        else if (result.RetryAfter > delay)
+        {
+            delay = result.RetryAfter;
+        }
+
         return new FailedOrder
         {
             Authority = authority,
@@ -102,7 +107,8 @@ internal sealed class HostPlanner
     /// <returns>The states, ordered by host name.</returns>
     public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
     {
-        (_known, _used) = (_used, new(StringComparer.Ordinal));
+        _known = _used;
+        _used = new(StringComparer.Ordinal);
         string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
         var plan = new List<HostStatus>();
         foreach (
@@ -116,10 +122,19 @@ internal sealed class HostPlanner
             var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
             HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
             string? own = services.Select(static s => s.Certificate).FirstOrDefault(static c => c is not null);
-            status.Source =
-                own is null ? Source.Automatic
-                : own == GatewayLabels.NoCertificate ? Source.None
-                : Source.Own;
+            if (own is null)
+            {
+                status.Source = Source.Automatic;
+            }
+            else if (own == GatewayLabels.NoCertificate)
+            {
+                status.Source = Source.None;
+            }
+            else
+            {
+                status.Source = Source.Own;
+            }
+
             plan.Add(status);
             if (status.Source == Source.None)
             {
@@ -201,10 +216,18 @@ internal sealed class HostPlanner
         status.Problem = obstacle ?? status.Failure?.Reason ?? "";
         if (obstacle is null)
         {
-            status.NextAttemptAt =
-                status.Failure is { } failure && IsPlausible(failure, now) ? failure.RetryAt
-                : stored?.NextAttemptAt.ToTime() <= now ? stored!.NextAttemptAt
-                : now.ToTimestamp();
+            if (status.Failure is { } failure && IsPlausible(failure, now))
+            {
+                status.NextAttemptAt = failure.RetryAt;
+            }
+            else if (stored?.NextAttemptAt.ToTime() <= now)
+            {
+                status.NextAttemptAt = stored!.NextAttemptAt;
+            }
+            else
+            {
+                status.NextAttemptAt = now.ToTimestamp();
+            }
         }
     }
 
@@ -217,17 +240,24 @@ internal sealed class HostPlanner
             $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
         bool isPrivate =
             !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
-        return host.StartsWith('*') || IPAddress.TryParse(host, out _)
-                ? $"the cluster requests no certificates for names with * or for addresses. {Advice}"
-            : isPrivate && authority == AcmeSettings.LetsEncrypt
-                ? $"Let's Encrypt issues no certificates for private names and for examples. {Advice}"
-            : null;
+        if (host.StartsWith('*') || IPAddress.TryParse(host, out _))
+        {
+            return $"the cluster requests no certificates for names with * or for addresses. {Advice}";
+        }
+
+        if (isPrivate && authority == AcmeSettings.LetsEncrypt)
+        {
+            return $"Let's Encrypt issues no certificates for private names and for examples. {Advice}";
+        }
+
+        return null;
     }
 
     private HostValidity? Use(HostStatus status, Secret? secret)
     {
         HostValidity? validity = secret is null ? null : Read(secret, status.Host);
-        (status.SecretId, status.ExpiresAt) = (validity is null ? "" : secret!.Id, validity?.End.ToTimestamp());
+        status.SecretId = validity is null ? "" : secret!.Id;
+        status.ExpiresAt = validity?.End.ToTimestamp();
         return validity;
     }
 

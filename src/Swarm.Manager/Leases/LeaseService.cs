@@ -162,7 +162,8 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
 
         if (_table is null || _leadingTerm != leadingTerm)
         {
-            (_table, _leadingTerm) = (new LeaseTable(LeaseObjects.Read(_writer.Committed), _clock.Now), leadingTerm);
+            _table = new LeaseTable(LeaseObjects.Read(_writer.Committed), _clock.Now);
+            _leadingTerm = leadingTerm;
         }
 
         return _table;

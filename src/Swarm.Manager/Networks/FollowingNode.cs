@@ -125,10 +125,20 @@ internal sealed class FollowingNode(string id, long stream)
         }
     }
 
-    private ByteString Encode(NetworkItemKey key, NetworkItemIndex content, IStoreReader view, TaskDrains drains) =>
-        key.Kind == ItemKind.Network ? EncodeNetwork(key, view)
-        : content.Get(key) is { } item && item.Networks.Any(Networks.Contains) ? Encode(key, item, drains)
-        : NetworkItem.EncodeRemoval(key);
+    private ByteString Encode(NetworkItemKey key, NetworkItemIndex content, IStoreReader view, TaskDrains drains)
+    {
+        if (key.Kind == ItemKind.Network)
+        {
+            return EncodeNetwork(key, view);
+        }
+
+        if (content.Get(key) is { } item && item.Networks.Any(Networks.Contains))
+        {
+            return Encode(key, item, drains);
+        }
+
+        return NetworkItem.EncodeRemoval(key);
+    }
 
     private ByteString Encode(NetworkItemKey key, NetworkItem item, TaskDrains drains)
     {

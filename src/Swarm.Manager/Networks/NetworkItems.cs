@@ -125,15 +125,22 @@ internal static class NetworkItems
     {
         bool isDrained = node.Spec?.Availability == NodeSpec.Types.Availability.Drain && task.ServiceId.Length > 0;
         bool mayRun = task.ObservedState() == TaskState.Running && task.DesiredState < TaskState.Remove;
-        return node.Status?.State == NodeStatus.Types.State.Down
-            ? mayRun
-                ? State.Unreachable
-                : State.Starting
-            : task.DesiredState > TaskState.Complete || isStopping || isDrained || node.IsLeaving()
-                ? State.Draining
-                : task.ObservedState() == TaskState.Running
-                    ? State.Ready
-                    : State.Starting;
+        if (node.Status?.State == NodeStatus.Types.State.Down)
+        {
+            return mayRun ? State.Unreachable : State.Starting;
+        }
+
+        if (task.DesiredState > TaskState.Complete || isStopping || isDrained || node.IsLeaving())
+        {
+            return State.Draining;
+        }
+
+        if (task.ObservedState() == TaskState.Running)
+        {
+            return State.Ready;
+        }
+
+        return State.Starting;
     }
 
     private static string GetHostname(ClusterTask task, Node node)

@@ -219,11 +219,25 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
 
     private IEnumerable<FollowingNode> GetNodesIn(string network) => GetNodesFrom(network, first: null);
 
-    private IEnumerable<FollowingNode> GetNodesFrom(string network, FollowingNode? first) =>
-        !_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes) ? Enumerable.Empty<FollowingNode>()
-        : first is null ? nodes
-        : ById.Compare(first, nodes.Max) > 0 ? Enumerable.Empty<FollowingNode>()
-        : nodes.GetViewBetween(first, nodes.Max);
+    private IEnumerable<FollowingNode> GetNodesFrom(string network, FollowingNode? first)
+    {
+        if (!_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes))
+        {
+            return Enumerable.Empty<FollowingNode>();
+        }
+
+        if (first is null)
+        {
+            return nodes;
+        }
+
+        if (ById.Compare(first, nodes.Max) > 0)
+        {
+            return Enumerable.Empty<FollowingNode>();
+        }
+
+        return nodes.GetViewBetween(first, nodes.Max);
+    }
 
     private void Mark(FollowingNode node, NetworkItemKey key)
     {

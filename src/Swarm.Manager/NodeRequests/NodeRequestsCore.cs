@@ -124,7 +124,8 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     /// <param name="list">The list. Null if it is not known. Then the nodes keep their lists.</param>
     public void SetScaledServices(ScaledServices? list)
     {
-        (_scaled, _scaledForWorkers) = (list, list?.Clone());
+        _scaled = list;
+        _scaledForWorkers = list?.Clone();
 
         // Only managers read a URL, and it can contain a token.
         foreach (ScaledService service in _scaledForWorkers?.Services ?? [])

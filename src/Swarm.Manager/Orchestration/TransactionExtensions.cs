@@ -62,7 +62,9 @@ internal static class TransactionExtensions
         );
         if (model is not null)
         {
-            (task.Spec, task.SpecVersion, task.LogDriver) = (model.Spec, model.SpecVersion, model.LogDriver);
+            task.Spec = model.Spec;
+            task.SpecVersion = model.SpecVersion;
+            task.LogDriver = model.LogDriver;
         }
 
         bool hasFirstSlot = task.Slot == 0 && service.Spec?.ReplicatedJob is not null;

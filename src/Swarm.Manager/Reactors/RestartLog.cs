@@ -44,14 +44,40 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         ForeignText.Clean(node?.Description?.Hostname is { Length: > 0 } name ? name : node?.Id ?? "no node");
 
     // Null for an update. It has one line for all tasks of the service.
-    private static string? ExplainStop(ClusterTask task, Node? node, Service? service) =>
-        node is null ? "its node was removed"
-        : node.Status?.State == NodeState.Down ? "its node is DOWN"
-        : node.HasEndedWith(task) ? "the program of its node has ended, or has lost its connection"
-        : node.IsLeaving() ? "its node shuts down"
-        : node.IsDrainedOrLeaving() ? "its node is drained"
-        : IsReplacing(service) ? null
-        : "it moves to another node, or it is no longer needed there";
+    private static string? ExplainStop(ClusterTask task, Node? node, Service? service)
+    {
+        if (node is null)
+        {
+            return "its node was removed";
+        }
+
+        if (node.Status?.State == NodeState.Down)
+        {
+            return "its node is DOWN";
+        }
+
+        if (node.HasEndedWith(task))
+        {
+            return "the program of its node has ended, or has lost its connection";
+        }
+
+        if (node.IsLeaving())
+        {
+            return "its node shuts down";
+        }
+
+        if (node.IsDrainedOrLeaving())
+        {
+            return "its node is drained";
+        }
+
+        if (IsReplacing(service))
+        {
+            return null;
+        }
+
+        return "it moves to another node, or it is no longer needed there";
+    }
 
     private void OnNode(Node old, Node node)
     {
@@ -82,7 +108,8 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
 
         Node? node = state.Get<Node>(task.NodeId);
-        (string taskName, string nodeName) = (TaskNaming.Name(task), NameOf(node));
+        string taskName = TaskNaming.Name(task);
+        string nodeName = NameOf(node);
         if (hasEnded)
         {
             string reason = ForeignText.Clean(task.Status.Err.Length > 0 ? task.Status.Err : task.Status.Message);

@@ -73,12 +73,24 @@ internal sealed class Autoscaler
         int stable = need >= current ? need : Math.Min(current, _needs[0].Replicas);
         int replicas = Math.Clamp(Math.Min(stable, limit), settings.Min, settings.Max);
         string needed = need == int.MaxValue ? "more" : need.ToString(CultureInfo.InvariantCulture);
-        string why =
-            replicas == need ? ""
-            : need > replicas
-                ? $". This needs {needed} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited")
-            : replicas == stable ? $". The highest need in the last {GoDuration.Format(settings.Window)} was {replicas}"
-            : $". The range is {settings.Min}..{settings.Max}";
+        string why;
+        if (replicas == need)
+        {
+            why = "";
+        }
+        else if (need > replicas)
+        {
+            why = $". This needs {needed} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited");
+        }
+        else if (replicas == stable)
+        {
+            why = $". The highest need in the last {GoDuration.Format(settings.Window)} was {replicas}";
+        }
+        else
+        {
+            why = $". The range is {settings.Min}..{settings.Max}";
+        }
+
         return (replicas, reason + why);
     }
 
@@ -106,9 +118,17 @@ internal sealed class Autoscaler
         double sum = load.Sum + (isUp ? 0 : load.Missing * busy);
         int tasks = load.Measured + load.Missing + (isUp ? Math.Max(0, current - load.Measured - load.Missing) : 0);
         double ratio = sum / tasks / target;
-        return IsTolerated(ratio) || ratio > 1 != isUp ? current
-            : isUp ? Math.Max(current, RoundUp(sum / target))
-            : Math.Min(current, RoundUp(sum / target));
+        if (IsTolerated(ratio) || ratio > 1 != isUp)
+        {
+            return current;
+        }
+
+        if (isUp)
+        {
+            return Math.Max(current, RoundUp(sum / target));
+        }
+
+        return Math.Min(current, RoundUp(sum / target));
     }
 
     private static bool IsTolerated(double ratio) => ratio is >= 1 - Tolerance and <= 1 + Tolerance;
@@ -128,10 +148,17 @@ internal sealed class Autoscaler
                 { Source: ScalingTarget.Memory } => string.Create(CultureInfo.InvariantCulture, $"{value / (1 << 20):0.#} MiB"),
                 _ => value.ToString("0.###", CultureInfo.InvariantCulture),
             };
-        return load.IsTotal && (load.IsKnown || load.Sum > 0)
-                ? $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, the target is {Format(target.Value)} for each task"
-            : load.Measured > 0 ? $"{name}: {Format(load.Sum / load.Measured)} for each task, the target is {Format(target.Value)}"
-            : $"{name}: no value";
+        if (load.IsTotal && (load.IsKnown || load.Sum > 0))
+        {
+            return $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, the target is {Format(target.Value)} for each task";
+        }
+
+        if (load.Measured > 0)
+        {
+            return $"{name}: {Format(load.Sum / load.Measured)} for each task, the target is {Format(target.Value)}";
+        }
+
+        return $"{name}: no value";
     }
 }
 

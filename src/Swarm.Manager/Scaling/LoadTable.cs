@@ -76,10 +76,20 @@ internal sealed class LoadTable
                     : state.Get<ClusterTask>(value.TaskId) is { } task && task.NodeId == nodeId && task.ServiceId == load.ServiceId
             )
             {
-                string error =
-                    value.Error.Length > 0 ? value.Error[..Math.Min(value.Error.Length, MaxErrorLength)].ReplaceLineEndings(" ")
-                    : double.IsFinite(value.Value) && value.Value >= 0 ? ""
-                    : FormattableString.Invariant($"its value is {value.Value}, but must be a number from 0");
+                string error;
+                if (value.Error.Length > 0)
+                {
+                    error = value.Error[..Math.Min(value.Error.Length, MaxErrorLength)].ReplaceLineEndings(" ");
+                }
+                else if (double.IsFinite(value.Value) && value.Value >= 0)
+                {
+                    error = "";
+                }
+                else
+                {
+                    error = FormattableString.Invariant($"its value is {value.Value}, but must be a number from 0");
+                }
+
                 _values[$"{value.Source} {(value.TaskId.Length > 0 ? value.TaskId : nodeId)}"] = (value.WithError(error), now);
             }
         }
@@ -176,7 +186,9 @@ internal sealed class LoadTable
             );
         }
 
-        (double sum, int measured, int starting) = (0, 0, 0);
+        double sum = 0;
+        int measured = 0;
+        int starting = 0;
         string? error = null;
         foreach (ClusterTask task in running)
         {
@@ -187,7 +199,8 @@ internal sealed class LoadTable
             }
             else if (value is { Error.Length: 0 } && GetUnit(target, task) is > 0 and var unit)
             {
-                (sum, measured) = (sum + (value.Value / unit), measured + 1);
+                sum = sum + (value.Value / unit);
+                measured = measured + 1;
             }
             else if (value is { Error.Length: > 0 })
             {
@@ -245,14 +258,27 @@ internal sealed class LoadTable
     private static double GetUnit(ScalingTarget target, ClusterTask task)
     {
         ResourceRequirements? resources = task.Spec?.Resources;
-        return !target.IsPercent ? 1
-            : target.Source == ScalingTarget.Cpu ? Choose(resources?.Reservations?.NanoCpus, resources?.Limits?.NanoCpus, 1e9) / 1e9 / 100
-            : Choose(resources?.Reservations?.MemoryBytes, resources?.Limits?.MemoryBytes, 0) / 100;
+        if (!target.IsPercent)
+        {
+            return 1;
+        }
 
-        static double Choose(long? reserved, long? limit, double otherwise) =>
-            reserved > 0 ? reserved.Value
-            : limit > 0 ? limit.Value
-            : otherwise;
+        if (target.Source == ScalingTarget.Cpu)
+        {
+            return Choose(resources?.Reservations?.NanoCpus, resources?.Limits?.NanoCpus, 1e9) / 1e9 / 100;
+        }
+
+        return Choose(resources?.Reservations?.MemoryBytes, resources?.Limits?.MemoryBytes, 0) / 100;
+
+        static double Choose(long? reserved, long? limit, double otherwise)
+        {
+            if (reserved > 0)
+            {
+                return reserved.Value;
+            }
+
+            return limit > 0 ? limit.Value : otherwise;
+        }
     }
 
     private sealed class SilentNodes(NodeSets nodes, ulong? version)

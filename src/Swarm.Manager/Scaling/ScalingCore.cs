@@ -53,7 +53,9 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
 
     public void StopLeading()
     {
-        (_isLeader, _published, NextTimer) = (false, null, null);
+        _isLeader = false;
+        _published = null;
+        NextTimer = null;
         _services.Clear();
         _nodes = new NodeSets();
         Outputs.Add(new ScaledServicesChange(null));
@@ -162,14 +164,16 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             // A user has changed the service, or it has left zero.
             bool opens =
                 !Equals(service.SpecVersion, entry.Service.SpecVersion) || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
-            (entry.Service, entry.Settings) = (service, settings);
+            entry.Service = service;
+            entry.Settings = settings;
             entry.SetClosed(entry.IsClosed && !opens, now);
         }
     }
 
     private void Decide(Entry entry, IStoreReader state, DateTimeOffset now)
     {
-        (ScalingSettings settings, int current) = (entry.Settings, entry.Replicas);
+        ScalingSettings settings = entry.Settings;
+        int current = entry.Replicas;
         entry.Loads.Expire(now);
         ClusterTask[] tasks = [.. state.TasksByService(entry.Service.Id).Where(static t => t.DesiredState <= TaskState.Running)];
         ClusterTask[] running = [.. tasks.Where(static t => t.ObservedState() == TaskState.Running)];
@@ -352,7 +356,8 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         {
             if (IsClosed != isClosed)
             {
-                (IsClosed, TargetsVersion) = (isClosed, Math.Max(TargetsVersion + 1, (ulong)now.UtcTicks));
+                IsClosed = isClosed;
+                TargetsVersion = Math.Max(TargetsVersion + 1, (ulong)now.UtcTicks);
             }
         }
 

@@ -26,7 +26,9 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     public ScalingService(StoreWriter writer, ServiceAdmission admission, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
     {
         _admission = admission;
-        (_core, _publish, _logger) = (new ScalingCore(() => writer.Committed), publish, logger);
+        _core = new ScalingCore(() => writer.Committed);
+        _publish = publish;
+        _logger = logger;
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
     }
 

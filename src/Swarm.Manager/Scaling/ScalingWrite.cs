@@ -42,7 +42,8 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         )
         {
             status.VersionBefore = IsLastChange(status, stored) ? status.VersionBefore : stored.Meta.Version.Index;
-            (status.VersionAfter, status.SpecVersion) = (tx.EntryIndex, stored.SpecVersion?.Index ?? 0);
+            status.VersionAfter = tx.EntryIndex;
+            status.SpecVersion = stored.SpecVersion?.Index ?? 0;
             status.Decisions.Add(Decision.WithDecidedAt(tx.Now));
             if (status.Decisions.Count > ScalingRecords.MaxDecisions)
             {
@@ -53,11 +54,9 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         }
         else if (Problem is not null && Problem.Kind != status.ProblemKind)
         {
-            (status.ProblemKind, status.Problem, status.ProblemSince) = (
-                Problem.Kind,
-                Problem.Text,
-                Problem.Kind.Length > 0 ? tx.Now : null
-            );
+            status.ProblemKind = Problem.Kind;
+            status.Problem = Problem.Text;
+            status.ProblemSince = Problem.Kind.Length > 0 ? tx.Now : null;
         }
         else
         {

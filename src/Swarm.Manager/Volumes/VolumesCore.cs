@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
@@ -106,8 +107,7 @@ internal sealed class VolumesCore : IReactorCore
         else
         {
             int attempts = _failed.GetValueOrDefault(action).Attempts + 1;
-            TimeSpan delay = FirstDelay * Math.Pow(2, Math.Min(attempts - 1, 20));
-            _failed[action] = (attempts, now + (delay < LastDelay ? delay : LastDelay));
+            _failed[action] = (attempts, now + ExponentialBackoff.GetDelay(FirstDelay, LastDelay, attempts));
         }
 
         Check(action.VolumeId, now);

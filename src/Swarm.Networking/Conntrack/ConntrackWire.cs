@@ -90,7 +90,9 @@ internal static class ConntrackWire
             return false;
         }
 
-        (bool isAddress, int protocol, int port) = (false, 0, 0);
+        bool isAddress = false;
+        int protocol = 0;
+        int port = 0;
         foreach (NetlinkAttribute part in Find(attributes, Reply))
         {
             foreach (NetlinkAttribute attribute in part.Nested)
@@ -155,7 +157,10 @@ internal static class ConntrackWire
     internal static TrackedConnection? Read(in NetlinkMessage message)
     {
         message.Read<Header>(out NetlinkAttributes attributes);
-        (ConntrackTuple? original, ConntrackTuple? responseWriter, uint status, uint mark) = (null, null, 0, 0);
+        ConntrackTuple? original = null;
+        ConntrackTuple? responseWriter = null;
+        uint status = 0;
+        uint mark = 0;
         foreach (NetlinkAttribute attribute in attributes)
         {
             switch (attribute.Type)
@@ -184,7 +189,11 @@ internal static class ConntrackWire
 
     private static ConntrackTuple? ReadTuple(NetlinkAttributes parts)
     {
-        (IPAddress? source, IPAddress? destination, byte protocol, int sourcePort, int destinationPort) = (null, null, 0, 0, 0);
+        IPAddress? source = null;
+        IPAddress? destination = null;
+        byte protocol = 0;
+        int sourcePort = 0;
+        int destinationPort = 0;
         foreach (NetlinkAttribute part in parts)
         {
             foreach (NetlinkAttribute attribute in part.Nested)

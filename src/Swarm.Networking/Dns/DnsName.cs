@@ -140,7 +140,8 @@ public readonly ref struct DnsName
                     return false;
                 }
 
-                (start, limit) = (at, start);
+                limit = start;
+                start = at;
             }
             else
             {

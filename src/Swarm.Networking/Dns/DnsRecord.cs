@@ -19,7 +19,8 @@ public readonly ref struct DnsRecord
     {
         Name = name;
         _message = message;
-        (_data, _length) = (fixedPart + FixedBytes, length);
+        _data = fixedPart + FixedBytes;
+        _length = length;
     }
 
     /// <summary>The name that the record belongs to.</summary>

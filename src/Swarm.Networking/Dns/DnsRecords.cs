@@ -19,7 +19,8 @@ public ref struct DnsRecords
     public DnsRecords(ReadOnlySpan<byte> message, int start, int count)
     {
         _message = message;
-        (_next, _remaining) = (start, count);
+        _next = start;
+        _remaining = count;
     }
 
     /// <summary>Gets the current record.</summary>

@@ -33,7 +33,8 @@ public sealed class DnsServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(zone);
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        (_udp, _tcp) = (udp, tcp);
+        _udp = udp;
+        _tcp = tcp;
         UdpEndPoint = udp.LocalEndPoint as IPEndPoint ?? throw new ArgumentException(NotBound, nameof(udp));
         TcpEndPoint = tcp.LocalEndPoint as IPEndPoint ?? throw new ArgumentException(NotBound, nameof(tcp));
         _responder = new DnsResponder(zone, options);

@@ -73,11 +73,24 @@ public sealed class DnsZone
         }
 
         DnsQuestion question = responseWriter.Query.Question;
-        DnsResponseCode problem =
-            responseWriter.ErrorCode != DnsResponseCode.None ? responseWriter.ErrorCode
-            : question.Type is (>= FirstMeta and < DnsRecordType.Any) or DnsRecordType.Opt ? DnsResponseCode.NotImplemented
-            : question.Class is DnsQuestion.Internet or DnsQuestion.AnyClass ? DnsResponseCode.None
-            : DnsResponseCode.Refused;
+        DnsResponseCode problem;
+        if (responseWriter.ErrorCode != DnsResponseCode.None)
+        {
+            problem = responseWriter.ErrorCode;
+        }
+        else if (question.Type is (>= FirstMeta and < DnsRecordType.Any) or DnsRecordType.Opt)
+        {
+            problem = DnsResponseCode.NotImplemented;
+        }
+        else if (question.Class is DnsQuestion.Internet or DnsQuestion.AnyClass)
+        {
+            problem = DnsResponseCode.None;
+        }
+        else
+        {
+            problem = DnsResponseCode.Refused;
+        }
+
         if (problem != DnsResponseCode.None)
         {
             length = responseWriter.Write(problem);

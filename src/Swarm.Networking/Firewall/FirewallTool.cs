@@ -62,7 +62,8 @@ internal static class FirewallTool
             }
 
             process.WaitForExit();
-            (output, error) = (standardOutput.GetAwaiter().GetResult(), standardError.GetAwaiter().GetResult());
+            output = standardOutput.GetAwaiter().GetResult();
+            error = standardError.GetAwaiter().GetResult();
             return process.ExitCode == 0;
         }
     }

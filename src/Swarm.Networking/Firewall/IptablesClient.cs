@@ -26,7 +26,8 @@ public sealed class IptablesClient
     {
         ArgumentNullException.ThrowIfNull(ns);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
-        (_namespace, _prefix) = (ns, prefix);
+        _namespace = ns;
+        _prefix = prefix;
         _tool = $"{(isIPv6 ? "ip6tables" : "iptables")}-{(backend == IptablesBackend.Legacy ? "legacy" : "nft")}";
     }
 

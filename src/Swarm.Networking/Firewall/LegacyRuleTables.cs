@@ -28,7 +28,8 @@ internal sealed class LegacyRuleTables : IDisposable
     /// <param name="isIPv6">Whether to read the IPv6 tables.</param>
     public LegacyRuleTables(NetworkNamespace ns, bool isIPv6)
     {
-        (_namespace, _layout) = (ns, isIPv6 ? Layout.IPv6 : Layout.IPv4);
+        _namespace = ns;
+        _layout = isIPv6 ? Layout.IPv6 : Layout.IPv4;
         _socket = ns.Run(() => LibC.TryCreateSocket(_layout.Family, LibC.SOCK_DGRAM, 0));
     }
 

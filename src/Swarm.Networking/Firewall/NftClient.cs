@@ -58,7 +58,8 @@ public sealed class NftClient(NetworkNamespace ns)
             uint? after = generation.Read();
             if (before is not null && after == before + 1)
             {
-                (_generation, _chainHeaders[table.QualifiedName]) = (after, table.ChainHeaders);
+                _generation = after;
+                _chainHeaders[table.QualifiedName] = table.ChainHeaders;
             }
         }
     }

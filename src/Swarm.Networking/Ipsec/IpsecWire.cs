@@ -129,7 +129,11 @@ internal static class IpsecWire
             return null;
         }
 
-        (EspKey? key, int checkBytes, IpsecMark mark, uint sequence, uint window) = (null, 0, default, 0, info.ReplayWindow);
+        EspKey? key = null;
+        int checkBytes = 0;
+        IpsecMark mark = default;
+        uint sequence = 0;
+        uint window = info.ReplayWindow;
         foreach (NetlinkAttribute attribute in attributes)
         {
             switch (attribute.Type)
@@ -184,7 +188,8 @@ internal static class IpsecWire
             return null;
         }
 
-        (IpsecTemplate? template, IpsecMark mark) = (null, default);
+        IpsecTemplate? template = null;
+        IpsecMark mark = default;
         foreach (NetlinkAttribute attribute in attributes)
         {
             if (attribute.Type == TemplateAttribute)

@@ -7,8 +7,14 @@ namespace Swarm.Networking.Ipvs;
 /// <summary>Identifies a virtual service: by protocol, address and port, or by the firewall mark of its packets.</summary>
 public readonly record struct IpvsServiceKey
 {
-    private IpvsServiceKey(AddressFamily family, uint mark, IpvsProtocol protocol, IPAddress? address, ushort port) =>
-        (Family, Mark, Protocol, Address, Port) = (family, mark, protocol, address, port);
+    private IpvsServiceKey(AddressFamily family, uint mark, IpvsProtocol protocol, IPAddress? address, ushort port)
+    {
+        Family = family;
+        Mark = mark;
+        Protocol = protocol;
+        Address = address;
+        Port = port;
+    }
 
     /// <summary>The address family: InterNetwork or InterNetworkV6.</summary>
     public AddressFamily Family { get; }

@@ -166,9 +166,15 @@ internal static class IpvsWire
 
     private static IpvsServiceStatus? ReadService(NetlinkAttributes attributes)
     {
-        (ushort family, IpvsProtocol protocol, ushort port, uint mark) = (FamilyV4, IpvsProtocol.Any, 0, 0);
-        (uint flags, uint timeout, uint netmask) = (0, 0, uint.MaxValue);
-        (string scheduler, string engine) = ("", "");
+        ushort family = FamilyV4;
+        IpvsProtocol protocol = IpvsProtocol.Any;
+        ushort port = 0;
+        uint mark = 0;
+        uint flags = 0;
+        uint timeout = 0;
+        uint netmask = uint.MaxValue;
+        string scheduler = "";
+        string engine = "";
         ReadOnlySpan<byte> address = default;
         IpvsStatistics statistics = default;
         foreach (NetlinkAttribute attribute in attributes)
@@ -244,8 +250,14 @@ internal static class IpvsWire
 
     private static IpvsDestinationStatus? ReadDestination(NetlinkAttributes attributes, ushort family)
     {
-        (ushort port, uint forwarding, int weight, uint upper, uint lower) = (0, 0, 0, 0, 0);
-        (uint active, uint inactive, uint persistent) = (0, 0, 0);
+        ushort port = 0;
+        uint forwarding = 0;
+        int weight = 0;
+        uint upper = 0;
+        uint lower = 0;
+        uint active = 0;
+        uint inactive = 0;
+        uint persistent = 0;
         ReadOnlySpan<byte> address = default;
         IpvsStatistics statistics = default;
         foreach (NetlinkAttribute attribute in attributes)

@@ -75,15 +75,13 @@ internal static class LinkWire
         }
 
         LinkHeader header = message.Read<LinkHeader>(out NetlinkAttributes attributes);
-        (string name, string kind, int mtu, int master, int group, PhysicalAddress? address, VxlanLink? tunnel) = (
-            "",
-            "",
-            0,
-            0,
-            0,
-            null,
-            null
-        );
+        string name = "";
+        string kind = "";
+        int mtu = 0;
+        int master = 0;
+        int group = 0;
+        PhysicalAddress? address = null;
+        VxlanLink? tunnel = null;
         foreach (NetlinkAttribute attribute in attributes)
         {
             switch (attribute.Type)
@@ -131,7 +129,9 @@ internal static class LinkWire
         }
 
         IPAddress any = header.Family == 10 ? IPAddress.IPv6Any : IPAddress.Any;
-        (IPAddress destination, IPAddress? gateway, int link) = (any, null, 0);
+        IPAddress destination = any;
+        IPAddress? gateway = null;
+        int link = 0;
         foreach (NetlinkAttribute attribute in attributes)
         {
             switch (attribute.Type)
@@ -174,7 +174,8 @@ internal static class LinkWire
     )
     {
         header = message.Read<NeighbourHeader>(out NetlinkAttributes attributes);
-        (address, linkAddress) = (null, null);
+        address = null;
+        linkAddress = null;
         foreach (NetlinkAttribute attribute in attributes)
         {
             if (attribute.Type == NeighbourAddress)
@@ -196,7 +197,8 @@ internal static class LinkWire
     // The kernel sends the type before the data of this type.
     private static string KindOf(NetlinkAttributes info, out VxlanLink? tunnel)
     {
-        (string kind, tunnel) = ("", null);
+        string kind = "";
+        tunnel = null;
         foreach (NetlinkAttribute attribute in info)
         {
             if (attribute.Type == InfoKind)

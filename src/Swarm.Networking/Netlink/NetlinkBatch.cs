@@ -33,7 +33,8 @@ internal sealed class NetlinkBatch
     public void Clear()
     {
         _starts.Clear();
-        (_length, _isOpen) = (0, false);
+        _length = 0;
+        _isOpen = false;
     }
 
     /// <summary>Starts a message.</summary>

@@ -22,7 +22,10 @@ public sealed class NetlinkException : IOException
         ArgumentException.ThrowIfNullOrEmpty(operation);
         ArgumentNullException.ThrowIfNull(target);
         ArgumentNullException.ThrowIfNull(detail);
-        (Errno, Operation, Target, Detail) = (errno, operation, target, detail);
+        Errno = errno;
+        Operation = operation;
+        Target = target;
+        Detail = detail;
     }
 
     /// <summary>The Linux error number, for example 1 (no permission), 2 (does not exist) or 17 (already exists).</summary>

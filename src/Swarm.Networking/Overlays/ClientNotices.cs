@@ -38,7 +38,8 @@ public sealed class ClientNotices
     {
         lock (_gate)
         {
-            (Dictionary<string, bool> taken, _services) = (_services, new(StringComparer.Ordinal));
+            Dictionary<string, bool> taken = _services;
+            _services = new(StringComparer.Ordinal);
             return taken;
         }
     }

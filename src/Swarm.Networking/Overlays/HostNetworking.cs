@@ -76,7 +76,8 @@ public sealed class HostNetworking : IAsyncDisposable
         if (_options.Dns is { } dns)
         {
             var names = new DnsNetworks();
-            (_dnsServers, _balancerDnsServers) = (new TaskDnsServers(dns, names), new BalancerDnsServers(dns, names));
+            _dnsServers = new TaskDnsServers(dns, names);
+            _balancerDnsServers = new BalancerDnsServers(dns, names);
         }
     }
 
@@ -330,9 +331,12 @@ public sealed class HostNetworking : IAsyncDisposable
         lock (_gate)
         {
             TimeSpan wait = _namespaces.NextRemoval is { } due ? due - Now : _options.RepairInterval;
-            return wait < TimeSpan.Zero ? TimeSpan.Zero
-                : wait < _options.RepairInterval ? wait
-                : _options.RepairInterval;
+            if (wait < TimeSpan.Zero)
+            {
+                return TimeSpan.Zero;
+            }
+
+            return wait < _options.RepairInterval ? wait : _options.RepairInterval;
         }
     }
 
@@ -361,7 +365,8 @@ public sealed class HostNetworking : IAsyncDisposable
     private NetworkingReport Reconcile(HostNetworks desired, bool isRead)
     {
         long started = _options.Time.GetTimestamp();
-        var (changes, failures) = (new List<string>(), new List<Exception>());
+        var changes = new List<string>();
+        var failures = new List<Exception>();
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
         // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.

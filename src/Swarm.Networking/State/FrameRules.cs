@@ -71,14 +71,19 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
             using NetworkNamespace empty = CreateNamespace(desired);
             var trial = new NftClient(empty);
             trial.Apply(desired.ToTable(owner));
-            (expected, _checkedAt) = ((desired, trial.Read(desired.ToTable(owner))), null);
+            expected = (desired, trial.Read(desired.ToTable(owner)));
+            _checkedAt = null;
             _expected = expected;
         }
 
         string? current = now == _checkedAt ? expected.Text : _nft.Read(desired.ToTable(owner));
-        (_isApplied, _checkedAt) = (current is not null, current == expected.Text ? now : null);
-        return current is null ? null
-            : current == expected.Text ? desired
-            : FrameRulesEntry.Unknown;
+        _isApplied = current is not null;
+        _checkedAt = current == expected.Text ? now : null;
+        if (current is null)
+        {
+            return null;
+        }
+
+        return current == expected.Text ? desired : FrameRulesEntry.Unknown;
     }
 }

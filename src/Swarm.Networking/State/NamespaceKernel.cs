@@ -33,7 +33,10 @@ internal sealed class NamespaceKernel : IDisposable
     /// <param name="backend">The iptables backend. Null for nftables.</param>
     public NamespaceKernel(NetworkNamespace ns, string owner, bool isOwn, bool isHost, bool hasIpvs, IptablesBackend? backend)
     {
-        (_namespace, IsOwn, _isHost, _hasIpvs) = (ns, isOwn, isHost, hasIpvs);
+        _namespace = ns;
+        IsOwn = isOwn;
+        _isHost = isHost;
+        _hasIpvs = hasIpvs;
         Group = BitConverter.ToInt32(SHA256.HashData(Encoding.UTF8.GetBytes(owner))) & int.MaxValue;
         _links = ns.Run(static () => new LinkClient());
         _rules = new NamespaceRules(ns, owner, backend);

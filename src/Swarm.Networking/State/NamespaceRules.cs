@@ -27,7 +27,9 @@ internal sealed class NamespaceRules : IDisposable
     /// <param name="backend">The iptables backend. Null for nftables.</param>
     public NamespaceRules(NetworkNamespace ns, string owner, IptablesBackend? backend)
     {
-        (_namespace, _owner, _backend) = (ns, owner, backend);
+        _namespace = ns;
+        _owner = owner;
+        _backend = backend;
         _generation = backend == IptablesBackend.Legacy ? null : ns.Run(static () => new RuleGeneration());
         _tables =
             backend == IptablesBackend.Legacy ? [new LegacyRuleTables(ns, isIPv6: false), new LegacyRuleTables(ns, isIPv6: true)] : null;
@@ -149,10 +151,15 @@ internal sealed class NamespaceRules : IDisposable
     }
 
     /// <summary>Reads the rules of one address family in the format of the tool. Null if there are none.</summary>
-    public string? ReadText(bool isIPv6) =>
-        _nft is not null ? _nft.Read(Table(new RulesEntry(isIPv6, [])))
-        : Iptables(isIPv6).GetState() is { Length: > 0 } told ? told
-        : null;
+    public string? ReadText(bool isIPv6)
+    {
+        if (_nft is not null)
+        {
+            return _nft.Read(Table(new RulesEntry(isIPv6, [])));
+        }
+
+        return Iptables(isIPv6).GetState() is { Length: > 0 } told ? told : null;
+    }
 
     /// <summary>Checks whether other programs have rules for forwarded packets.</summary>
     public bool HasOtherForwardRules(bool isIPv6) =>

@@ -103,7 +103,8 @@ public sealed class RaftInitialState
             }
         }
 
-        (ulong baseIndex, ulong baseTerm) = (Snapshot.Index, Snapshot.Term);
+        ulong baseIndex = Snapshot.Index;
+        ulong baseTerm = Snapshot.Term;
         if (entries.Length > 0 && entries[0].Index > Snapshot.Index + 1)
         {
             throw new ArgumentException(
@@ -126,14 +127,16 @@ public sealed class RaftInitialState
         if (entries.Length > 0 && entries[0].Index <= Snapshot.Index)
         {
             // The term of the entry before the first one is unknown. So the first entry serves as the base of the log.
-            (baseIndex, baseTerm) = (entries[0].Index, entries[0].Term);
+            baseIndex = entries[0].Index;
+            baseTerm = entries[0].Term;
             entries = entries[1..];
         }
 
         ulong last = baseIndex + (ulong)entries.Length;
         if (last < Snapshot.Index)
         {
-            (baseIndex, baseTerm) = (Snapshot.Index, Snapshot.Term);
+            baseIndex = Snapshot.Index;
+            baseTerm = Snapshot.Term;
             entries = [];
             last = baseIndex;
         }

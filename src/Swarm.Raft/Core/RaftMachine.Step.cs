@@ -51,14 +51,17 @@ internal sealed partial class RaftMachine
         }
 
         bool fromLeader = m.Type is MessageType.MsgApp or MessageType.MsgHeartbeat or MessageType.MsgSnap;
-        (int elapsed, int timeout, bool led) = (_electionElapsed, _electionTimeout, Role == RaftRole.Leader);
+        int elapsed = _electionElapsed;
+        int timeout = _electionTimeout;
+        bool led = Role == RaftRole.Leader;
         BecomeFollower(m.Term, fromLeader ? m.From : 0);
         if (m.Type == MessageType.MsgVote && !led)
         {
             // Only a granted vote restarts the election timer (paper §5.2). Some members wait longer, because they measured slow
             // heartbeats. Without this rule, a candidate that cannot win could restart their timers again and again, and they would never
             // start an election.
-            (_electionElapsed, _electionTimeout) = (elapsed, timeout);
+            _electionElapsed = elapsed;
+            _electionTimeout = timeout;
         }
 
         return true;

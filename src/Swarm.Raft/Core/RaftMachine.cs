@@ -33,7 +33,8 @@ internal sealed partial class RaftMachine
         Log = state.OpenLog();
         Tracker = new ProgressTracker(options);
         Tracker.Reconfigure(state.Snapshot.Configuration, Log.LastIndex);
-        (Term, Vote) = (state.HardState.Term, state.HardState.Vote);
+        Term = state.HardState.Term;
+        Vote = state.HardState.Vote;
         if (Log.LastTerm > Term)
         {
             throw new ArgumentException(
@@ -169,7 +170,8 @@ internal sealed partial class RaftMachine
     {
         if (term != Term)
         {
-            (Term, Vote) = (term, 0);
+            Term = term;
+            Vote = 0;
         }
 
         Leader = 0;

@@ -226,7 +226,8 @@ public sealed class RawNode
             MustSync = entries.Length > 0 || HasSnapshot || commitsMembers || hard.Term != _hardState.Term || hard.Vote != _hardState.Vote,
             VoteForSelf = _machine.VoteForSelf,
         };
-        (_hardState, _softState) = (hard, soft);
+        _hardState = hard;
+        _softState = soft;
         _machine.ClearVoteForSelf();
         log.MarkWriting();
         log.MarkPendingTaken();
@@ -397,7 +398,8 @@ internal static class MessageCheck
             }
 
             CheckChange(entry);
-            (index, term) = (entry.Index, entry.Term);
+            index = entry.Index;
+            term = entry.Term;
         }
     }
 

@@ -240,7 +240,8 @@ internal sealed class RaftLog
     {
         _entries = [];
         _start = _count = 0;
-        (_baseIndex, _baseTerm) = (snapshot.Index, snapshot.Term);
+        _baseIndex = snapshot.Index;
+        _baseTerm = snapshot.Term;
         Writing = Stable = Committed = snapshot.Index;
         Snapshot = snapshot;
         Pending = snapshot;
@@ -273,7 +274,8 @@ internal sealed class RaftLog
         int dropped = (int)(newBase - _baseIndex);
         _start += dropped;
         _count -= dropped;
-        (_baseIndex, _baseTerm) = (newBase, term);
+        _baseIndex = newBase;
+        _baseTerm = term;
 
         // The array still contains the removed entries. Replace it when more than half of it is unused.
         if (_start > _count)
@@ -336,6 +338,7 @@ internal sealed class RaftLog
     {
         var moved = new LogEntry[capacity];
         _entries.AsSpan(_start, _count).CopyTo(moved);
-        (_entries, _start) = (moved, 0);
+        _entries = moved;
+        _start = 0;
     }
 }

@@ -38,8 +38,14 @@ public sealed class ConfState : IEquatable<ConfState>
         AutoLeave = autoLeave;
     }
 
-    private ConfState(ulong[] voters, ulong[] learners, ulong[] votersOutgoing, ulong[] learnersNext, bool autoLeave) =>
-        (_voters, _learners, _votersOutgoing, _learnersNext, AutoLeave) = (voters, learners, votersOutgoing, learnersNext, autoLeave);
+    private ConfState(ulong[] voters, ulong[] learners, ulong[] votersOutgoing, ulong[] learnersNext, bool autoLeave)
+    {
+        _voters = voters;
+        _learners = learners;
+        _votersOutgoing = votersOutgoing;
+        _learnersNext = learnersNext;
+        AutoLeave = autoLeave;
+    }
 
     /// <summary>Gets the voters. In a joint configuration, they are the incoming half.</summary>
     public IReadOnlyList<ulong> Voters => _voters;

@@ -29,8 +29,13 @@ internal sealed class DecideQueue
 
     internal DecideQueue(RaftNode node, RawNode core)
     {
-        (_node, _core, _options, _time) = (node, core, node.Options.Core, node.Time);
-        (_term, _committed, TickInterval) = (core.Term, core.Committed, node.Options.TickInterval);
+        _node = node;
+        _core = core;
+        _options = node.Options.Core;
+        _time = node.Time;
+        _term = core.Term;
+        _committed = core.Committed;
+        TickInterval = node.Options.TickInterval;
 
         // After a restart, this member can still receive responses to earlier reads. New ids prevent that such a response completes a new
         // read.
@@ -214,7 +219,8 @@ internal sealed class DecideQueue
         ProposalResult result = misplaced || _core.Role != RaftRole.Leader ? ProposalResult.NoLeader : Append(proposal);
         if (result == ProposalResult.Accepted)
         {
-            (proposal.Term, proposal.Index) = (_core.Term, _core.LastIndex);
+            proposal.Term = _core.Term;
+            proposal.Index = _core.LastIndex;
             return true;
         }
 
@@ -288,7 +294,8 @@ internal sealed class DecideQueue
         Volatile.Write(ref _leader, soft.Leader);
         if (_electedTerm != 0 && soft.Role != RaftRole.Leader)
         {
-            (_ticksSinceLeading, _lastLeadingTerm) = (0, _electedTerm);
+            _ticksSinceLeading = 0;
+            _lastLeadingTerm = _electedTerm;
         }
 
         _electedTerm = soft.Role == RaftRole.Leader ? _core.Term : 0;

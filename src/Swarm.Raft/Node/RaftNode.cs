@@ -50,8 +50,11 @@ public sealed class RaftNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(machine);
         ArgumentNullException.ThrowIfNull(transport);
         options.Validate();
-        (Options, Time) = (options, time ?? TimeProvider.System);
-        (_storage, _transport, _start) = (storage, transport, initial.Snapshot);
+        Options = options;
+        Time = time ?? TimeProvider.System;
+        _storage = storage;
+        _transport = transport;
+        _start = initial.Snapshot;
         _core = new RawNode(options.Core, initial);
         Inbox = new RaftInbox(this);
         Deciding = new DecideQueue(this, _core);

@@ -17,7 +17,10 @@ public sealed class RaftWorkQueues : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(writing);
         ArgumentNullException.ThrowIfNull(applying);
         ArgumentNullException.ThrowIfNull(snapshots);
-        (Deciding, Writing, Applying, Snapshots) = (deciding, writing, applying, snapshots);
+        Deciding = deciding;
+        Writing = writing;
+        Applying = applying;
+        Snapshots = snapshots;
     }
 
     /// <summary>Gets the queue that runs the Raft algorithm.</summary>

@@ -57,7 +57,8 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
             (_toWrite, _writing) = (_writing, _toWrite);
             _toWrite.AddRange(CollectionsMarshal.AsSpan(_writing)[now..]);
             _writing.RemoveRange(now, _writing.Count - now);
-            (compactTo, _compactTo) = (_compactTo, 0);
+            compactTo = _compactTo;
+            _compactTo = 0;
         }
 
         try

@@ -20,9 +20,17 @@ public static class Majority
     {
         VoteResult incoming = Vote(configuration.Incoming, said);
         VoteResult outgoing = Vote(configuration.Outgoing, said);
-        return incoming == VoteResult.Lost || outgoing == VoteResult.Lost ? VoteResult.Lost
-            : incoming == VoteResult.Won && outgoing == VoteResult.Won ? VoteResult.Won
-            : VoteResult.Pending;
+        if (incoming == VoteResult.Lost || outgoing == VoteResult.Lost)
+        {
+            return VoteResult.Lost;
+        }
+
+        if (incoming == VoteResult.Won && outgoing == VoteResult.Won)
+        {
+            return VoteResult.Won;
+        }
+
+        return VoteResult.Pending;
     }
 
     private static ulong Reached(ReadOnlySpan<ulong> voters, Func<ulong, ulong> reached)
@@ -61,8 +69,11 @@ public static class Majority
         }
 
         int needed = (voters.Length / 2) + 1;
-        return yes >= needed ? VoteResult.Won
-            : yes + open >= needed ? VoteResult.Pending
-            : VoteResult.Lost;
+        if (yes >= needed)
+        {
+            return VoteResult.Won;
+        }
+
+        return yes + open >= needed ? VoteResult.Pending : VoteResult.Lost;
     }
 }

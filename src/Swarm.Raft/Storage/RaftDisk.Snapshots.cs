@@ -114,7 +114,8 @@ public sealed partial class RaftDisk
 
         Mark(new SnapshotMark(metadata.Index, metadata.Term, keepFrom, false), null);
         _snapshots.Use(file);
-        (_hasUnused, _dropOld) = (true, _dropOld || rotated);
+        _hasUnused = true;
+        _dropOld = _dropOld || rotated;
         Sync();
         return keepFrom;
     }
@@ -260,6 +261,7 @@ public sealed partial class RaftDisk
         _log.Check(entries, hardState ?? _log.HardState, snapshot.Index, snapshot.Index);
         Mark(new SnapshotMark(snapshot.Index, snapshot.Term, snapshot.Index + 1, true), hardState);
         _snapshots.Use(file);
-        (_hasUnused, _dropOld) = (true, true);
+        _hasUnused = true;
+        _dropOld = true;
     }
 }

@@ -41,7 +41,10 @@ public sealed partial class RaftDisk : IDisposable
         out RaftRecovery recovered
     )
     {
-        (_options, _cipher, _files, _lock) = (options, cipher, files, directoryLock);
+        _options = options;
+        _cipher = cipher;
+        _files = files;
+        _lock = directoryLock;
         _keepOldSnapshots = options.KeepOldSnapshots;
         _deletions = new FileDeletionQueue(files);
         _snapshots = new SnapshotStore(files, options.Directory, cipher);
@@ -371,7 +374,8 @@ public sealed partial class RaftDisk : IDisposable
         }
 
         _snapshots.Trim(_dropOld ? 0 : _keepOldSnapshots, _deletions);
-        (_hasUnused, _dropOld) = (false, false);
+        _hasUnused = false;
+        _dropOld = false;
         ulong needed = Math.Min(_log.Mark.KeepFrom, (_snapshots.Oldest?.Metadata.Index ?? 0) + 1);
         _dropped.Clear();
         _log.DropBefore(needed, _dropped);

@@ -25,7 +25,9 @@ public sealed class RaftDiskStorage : IRaftStorage
     public RaftDiskStorage(RaftDisk disk, IRaftWorkQueue? maintenance = null, IRaftWorkQueue? writing = null)
     {
         ArgumentNullException.ThrowIfNull(disk);
-        (_disk, _maintenance, _writing) = (disk, maintenance, writing);
+        _disk = disk;
+        _maintenance = maintenance;
+        _writing = writing;
         _bytesOnDisk = disk.BytesOnDisk;
     }
 

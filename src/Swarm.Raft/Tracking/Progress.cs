@@ -209,7 +209,12 @@ internal sealed class Inflights(int maxCount, long maxBytes)
         }
     }
 
-    internal void Clear() => (_start, Count, _bytes) = (0, 0, 0);
+    internal void Clear()
+    {
+        _start = 0;
+        Count = 0;
+        _bytes = 0;
+    }
 
     private void Grow()
     {
@@ -219,6 +224,7 @@ internal sealed class Inflights(int maxCount, long maxBytes)
             larger[i] = _ring[(_start + i) % _ring.Length];
         }
 
-        (_ring, _start) = (larger, 0);
+        _ring = larger;
+        _start = 0;
     }
 }

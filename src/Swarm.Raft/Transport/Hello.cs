@@ -28,7 +28,8 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
     {
         // Groups that an earlier version started have no history. Their members still understand members with that version.
         string name = History == 0 ? Group : string.Create(CultureInfo.InvariantCulture, $"{Group}{HistoryMark}{History:x}");
-        (byte[] group, byte[] address) = (Encoding.UTF8.GetBytes(name), Encoding.UTF8.GetBytes(Address));
+        byte[] group = Encoding.UTF8.GetBytes(name);
+        byte[] address = Encoding.UTF8.GetBytes(Address);
         byte[] encoded = new byte[4 + 1 + 1 + 8 + 8 + 4 + group.Length + 4 + address.Length];
         var to = new SpanWriter(encoded);
         to.WriteUInt32(Magic);
@@ -60,7 +61,8 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         }
 
         var kind = (ConnectionKind)from.ReadByte();
-        (ulong sender, ulong receiver) = (from.ReadUInt64(), from.ReadUInt64());
+        ulong sender = from.ReadUInt64();
+        ulong receiver = from.ReadUInt64();
         string name = Encoding.UTF8.GetString(from.ReadBytes().Span);
         int mark = name.LastIndexOf(HistoryMark);
         ulong history = 0;

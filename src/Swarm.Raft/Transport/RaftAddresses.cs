@@ -15,8 +15,11 @@ public sealed class RaftAddresses
     private readonly ImmutableSortedDictionary<ulong, string> _members;
     private readonly ImmutableSortedSet<ulong> _removed;
 
-    private RaftAddresses(ImmutableSortedDictionary<ulong, string> members, ImmutableSortedSet<ulong> removed) =>
-        (_members, _removed) = (members, removed);
+    private RaftAddresses(ImmutableSortedDictionary<ulong, string> members, ImmutableSortedSet<ulong> removed)
+    {
+        _members = members;
+        _removed = removed;
+    }
 
     /// <summary>Gets the object without members.</summary>
     public static RaftAddresses Empty { get; } = new(ImmutableSortedDictionary<ulong, string>.Empty, []);

@@ -151,7 +151,8 @@ public static class RaftMessageCodec
 
     private static SnapshotMetadata ReadSnapshot(ref LittleEndianReader from, bool autoLeave)
     {
-        (ulong index, ulong term) = (from.ReadUInt64(), from.ReadUInt64());
+        ulong index = from.ReadUInt64();
+        ulong term = from.ReadUInt64();
         return new SnapshotMetadata(
             index,
             term,
@@ -165,7 +166,9 @@ public static class RaftMessageCodec
         LogEntry[] entries = count == 0 ? [] : new LogEntry[count];
         for (int i = 0; i < entries.Length; i++)
         {
-            (ulong term, ulong index, byte type) = (from.ReadUInt64(), from.ReadUInt64(), from.ReadByte());
+            ulong term = from.ReadUInt64();
+            ulong index = from.ReadUInt64();
+            byte type = from.ReadByte();
             entries[i] =
                 type <= (byte)EntryType.ConfChangeV2
                     ? new LogEntry(term, index, from.ReadBytes(), (EntryType)type)

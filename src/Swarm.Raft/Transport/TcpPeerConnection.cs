@@ -23,8 +23,12 @@ internal sealed class TcpPeerConnection : IDisposable
     private readonly byte[] _length = new byte[4];
     private ArrayBufferWriter<byte> _output = new();
 
-    private TcpPeerConnection(Socket socket, Stream stream) =>
-        (_socket, _stream, _input) = (socket, stream, new BufferedStream(stream, FirstReadBytes));
+    private TcpPeerConnection(Socket socket, Stream stream)
+    {
+        _socket = socket;
+        _stream = stream;
+        _input = new BufferedStream(stream, FirstReadBytes);
+    }
 
     /// <summary>Gets the number of bytes that wait for <see cref="FlushAsync"/>.</summary>
     internal int Waiting => _output.WrittenCount;

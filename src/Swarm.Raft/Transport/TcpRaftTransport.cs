@@ -41,7 +41,8 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(addresses);
         options.Validate();
-        (Options, _addresses) = (options, addresses);
+        Options = options;
+        _addresses = addresses;
     }
 
     internal TcpRaftTransportOptions Options { get; private set; }

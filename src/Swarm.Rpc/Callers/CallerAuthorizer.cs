@@ -108,10 +108,18 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
         if (problem.Length == 0)
         {
-            problem =
-                role == CallerRole.None ? "the cluster no longer allows this on workers"
-                : client.ForwardedBy.Length == 0 ? GetExpiry(peer)
-                : "";
+            if (role == CallerRole.None)
+            {
+                problem = "the cluster no longer allows this on workers";
+            }
+            else if (client.ForwardedBy.Length == 0)
+            {
+                problem = GetExpiry(peer);
+            }
+            else
+            {
+                problem = "";
+            }
         }
 
         if (problem.Length > 0)
@@ -177,10 +185,15 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
 
-    private string GetBlock(string id, CallerRole role) =>
-        !rules.IsBlacklisted(id) ? ""
-        : role.IsClient() ? Revoked
-        : $"node {id} was removed from the cluster";
+    private string GetBlock(string id, CallerRole role)
+    {
+        if (!rules.IsBlacklisted(id))
+        {
+            return "";
+        }
+
+        return role.IsClient() ? Revoked : $"node {id} was removed from the cluster";
+    }
 
     private string GetExpiry(PeerIdentity peer) =>
         peer.NotAfter < time.GetUtcNow() ? $"the caller's certificate expired at {peer.NotAfter:u}" : "";
@@ -195,13 +208,31 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     {
         CertificateSubject? subject = peer.Subject;
         CallerRole role = CallerRoles.Parse(subject?.OrganizationalUnit ?? "");
-        problem =
-            subject is null ? "the caller has no certificate"
-            : own is null || subject.Organization != own.Organization ? $"remote certificate not part of organization: {own?.Organization}"
-            : role == CallerRole.None ? "the caller's certificate has no role"
-            : subject.CommonName.Length == 0 ? "the caller's certificate has no id"
-            : GetExpiry(peer) is { Length: > 0 } expired ? expired
-            : GetBlock(subject.CommonName, role);
+        if (subject is null)
+        {
+            problem = "the caller has no certificate";
+        }
+        else if (own is null || subject.Organization != own.Organization)
+        {
+            problem = $"remote certificate not part of organization: {own?.Organization}";
+        }
+        else if (role == CallerRole.None)
+        {
+            problem = "the caller's certificate has no role";
+        }
+        else if (subject.CommonName.Length == 0)
+        {
+            problem = "the caller's certificate has no id";
+        }
+        else if (GetExpiry(peer) is { Length: > 0 } expired)
+        {
+            problem = expired;
+        }
+        else
+        {
+            problem = GetBlock(subject.CommonName, role);
+        }
+
         CallerIdentity caller =
             problem.Length > 0
                 ? CallerIdentity.Anonymous

@@ -12,7 +12,11 @@ internal sealed class Packet
 {
     private readonly object _content;
 
-    private Packet(object content, int size) => (_content, Size) = (content, size);
+    private Packet(object content, int size)
+    {
+        _content = content;
+        Size = size;
+    }
 
     /// <summary>Gets the size that the message has on a real network.</summary>
     public int Size { get; }

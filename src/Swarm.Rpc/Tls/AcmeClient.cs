@@ -49,7 +49,9 @@ public sealed class AcmeClient : IDisposable
 
     private AcmeClient(AcmeSettings settings, TimeProvider time, CancellationToken cancellation)
     {
-        (_settings, _time, _cancellation) = (settings, time, cancellation);
+        _settings = settings;
+        _time = time;
+        _cancellation = cancellation;
         var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
         if (settings.Root.Length > 0)
         {
@@ -225,7 +227,7 @@ public sealed class AcmeClient : IDisposable
     // The certificate already counts for the limits of the authority. So a short failure must not discard it.
     private async Task<T> RepeatAsync<T>(Func<Task<T>> read)
     {
-        var delay = new GrowingDelay(_time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20));
+        var delay = new ExponentialBackoff(_time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20));
         for (int failed = 0; ; failed++)
         {
             try
@@ -292,7 +294,7 @@ public sealed class AcmeClient : IDisposable
 
     private async Task<JsonNode> PollAsync(string url, params string[] waiting)
     {
-        var delay = new GrowingDelay(_time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
+        var delay = new ExponentialBackoff(_time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
         while (true)
         {
             JsonNode state = (await PostAsync(url, null)).Json;
@@ -337,7 +339,8 @@ public sealed class AcmeClient : IDisposable
             ["url"] = url,
         };
         header.Add(_accountUrl is null ? "jwk" : "kid", _accountUrl is null ? GetPublicKey(_account) : (JsonNode)_accountUrl);
-        (string first, string second) = (Encode(header), Encode(payload));
+        string first = Encode(header);
+        string second = Encode(payload);
         byte[] signature = _account.SignData(Encoding.ASCII.GetBytes($"{first}.{second}"), HashAlgorithmName.SHA256);
         return new JsonObject
         {

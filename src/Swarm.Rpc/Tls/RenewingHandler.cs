@@ -115,7 +115,8 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
     {
         public Pool(TlsDialer dialer, IPeerCredentials? own)
         {
-            (Dialer, Own) = (dialer, own);
+            Dialer = dialer;
+            Own = own;
             Invoker = new HttpMessageInvoker(
                 new SocketsHttpHandler
                 {

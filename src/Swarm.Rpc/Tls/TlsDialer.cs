@@ -68,17 +68,35 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         catch (SocketException e)
         {
             socket.Dispose();
-            string hint =
-                !local ? "Check the address and that the manager is running."
-                : e.SocketErrorCode == SocketError.AccessDenied ? "Only the user that runs the manager can open its socket."
-                : "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket).";
+            string hint;
+            if (!local)
+            {
+                hint = "Check the address and that the manager is running.";
+            }
+            else if (e.SocketErrorCode == SocketError.AccessDenied)
+            {
+                hint = "Only the user that runs the manager can open its socket.";
+            }
+            else
+            {
+                hint = "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket).";
+            }
 
             // For a path that does not exist, .NET reports "Cannot assign requested address".
-            string reason =
-                local && e.SocketErrorCode == SocketError.AddressNotAvailable ? "the socket does not exist"
-                : e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain
-                    ? "no DNS server knows this name"
-                : e.Message;
+            string reason;
+            if (local && e.SocketErrorCode == SocketError.AddressNotAvailable)
+            {
+                reason = "the socket does not exist";
+            }
+            else if (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain)
+            {
+                reason = "no DNS server knows this name";
+            }
+            else
+            {
+                reason = e.Message;
+            }
+
             throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: {reason}. {hint}", e);
         }
         catch
@@ -112,16 +130,22 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
             await tls.DisposeAsync();
-            throw problem is not null
-                ? new SwarmException(SwarmErrorCode.Unauthenticated, $"cannot trust the server at {address}: {problem}", e)
-            : e is AuthenticationException
-                ? new SwarmException(
+            if (problem is not null)
+            {
+                throw new SwarmException(SwarmErrorCode.Unauthenticated, $"cannot trust the server at {address}: {problem}", e);
+            }
+
+            if (e is AuthenticationException)
+            {
+                throw new SwarmException(
                     SwarmErrorCode.Unauthenticated,
                     $"no secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
                         + $"The server does not trust this {trust.Side} or does not use TLS.",
                     e
-                )
-            : new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection during the handshake: {e.Message}", e);
+                );
+            }
+
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"{address} closed the connection during the handshake: {e.Message}", e);
         }
         catch
         {

@@ -81,11 +81,24 @@ internal static class ContainerEnd
             throw Removed(name);
         }
 
-        string reason =
-            state.OOMKilled || outOfMemory ? ": out of memory: it exceeded its limit"
-            : !string.IsNullOrEmpty(state.Error) ? $": {state.Error.Trim()}"
-            : code == Killed && !isStopped ? $": killed from outside by SIGKILL{LimitText(container)}"
-            : "";
+        string reason;
+        if (state.OOMKilled || outOfMemory)
+        {
+            reason = ": out of memory: it exceeded its limit";
+        }
+        else if (!string.IsNullOrEmpty(state.Error))
+        {
+            reason = $": {state.Error.Trim()}";
+        }
+        else if (code == Killed && !isStopped)
+        {
+            reason = $": killed from outside by SIGKILL{LimitText(container)}";
+        }
+        else
+        {
+            reason = "";
+        }
+
         throw new TaskExitException(code, string.Create(CultureInfo.InvariantCulture, $"task: non-zero exit ({code}){reason}"));
     }
 

@@ -29,10 +29,20 @@ internal static partial class ContainerPlanner
     public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
     {
         ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the specification contains no container");
-        ImageReference image =
-            spec.Image.Length == 0 ? throw new TaskControllerException("the specification contains no image")
-            : ImageReference.FindProblem(spec.Image) is { } problem ? throw new TaskControllerException(problem)
-            : ImageReference.Parse(spec.Image);
+        ImageReference image;
+        if (spec.Image.Length == 0)
+        {
+            throw new TaskControllerException("the specification contains no image");
+        }
+        else if (ImageReference.FindProblem(spec.Image) is { } problem)
+        {
+            throw new TaskControllerException(problem);
+        }
+        else
+        {
+            image = ImageReference.Parse(spec.Image);
+        }
+
         VersionGates.Check(task, context.EngineApiVersion);
         var template = new TaskTemplate(task, context.Node);
         var create = new CreateContainerParameters
@@ -248,10 +258,15 @@ internal static partial class ContainerPlanner
 
     private static string? NullIfEmpty(string text) => text.Length > 0 ? text : null;
 
-    private static TimeSpan? Optional(Duration? duration, string what) =>
-        duration is null ? null
-        : Duration(duration, what) is { Ticks: > 0 } span ? span
-        : null;
+    private static TimeSpan? Optional(Duration? duration, string what)
+    {
+        if (duration is null)
+        {
+            return null;
+        }
+
+        return Duration(duration, what) is { Ticks: > 0 } span ? span : null;
+    }
 
     private static TimeSpan Duration(Duration duration, string what)
     {

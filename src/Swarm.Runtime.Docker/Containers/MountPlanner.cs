@@ -108,10 +108,20 @@ internal static class MountPlanner
         // Docker Engines ignore other wrong options.
         bool bind = mount.Type != MountType.Bind && mount.BindOptions is { } b && !b.Equals(new Api.Mount.Types.BindOptions());
         bool volume = mount.Type == MountType.Bind && mount.VolumeOptions is { } v && !v.Equals(new Api.Mount.Types.VolumeOptions());
-        string? options =
-            bind ? "a bind"
-            : volume ? "a volume"
-            : null;
+        string? options;
+        if (bind)
+        {
+            options = "a bind";
+        }
+        else if (volume)
+        {
+            options = "a volume";
+        }
+        else
+        {
+            options = null;
+        }
+
         return options is null ? null : $"it has options for {options}, but its type is {mount.Type.ToString().ToLowerInvariant()}";
     }
 

@@ -65,7 +65,16 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             );
         }
 
-        EngineApiVersion chosen = forced is null ? (newest < Newest ? newest : Newest) : EngineApiVersion.Parse(forced);
+        EngineApiVersion chosen;
+        if (forced is null)
+        {
+            chosen = newest < Newest ? newest : Newest;
+        }
+        else
+        {
+            chosen = EngineApiVersion.Parse(forced);
+        }
+
         return chosen > newest || chosen < oldest
             ? throw Rejected(
                 $"Docker Engine {engineVersion} supports API {oldest} to {newest}, "

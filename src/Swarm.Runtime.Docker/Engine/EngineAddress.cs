@@ -36,10 +36,20 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
         bool isTls =
             endpoint.Scheme == "https"
             || (endpoint.Scheme == "tcp" && (certificates is not null || variable(TlsVariable) is { Length: > 0 }));
-        int port =
-            endpoint.Port > 0 ? endpoint.Port
-            : isTls ? TlsPort
-            : PlainPort;
+        int port;
+        if (endpoint.Port > 0)
+        {
+            port = endpoint.Port;
+        }
+        else if (isTls)
+        {
+            port = TlsPort;
+        }
+        else
+        {
+            port = PlainPort;
+        }
+
         Uri http = new UriBuilder(isTls ? "https" : "http", endpoint.Host, port, endpoint.AbsolutePath).Uri;
         if (!isTls)
         {

@@ -82,9 +82,17 @@ internal sealed class EngineImages(EngineAccess access) : INodeImages
             cancellationToken
         );
         string[] names = [.. removed.Select(static r => r.TryGetValue("Untagged", out string? untagged) ? untagged : "").Where(IsTagged)];
-        return names.Length > 0 ? [new NodeImage { Names = { names } }]
-            : removed.FirstOrDefault(static r => r.ContainsKey("Deleted")) is { } deleted ? [new NodeImage { Id = deleted["Deleted"] }]
-            : [];
+        if (names.Length > 0)
+        {
+            return [new NodeImage { Names = { names } }];
+        }
+
+        if (removed.FirstOrDefault(static r => r.ContainsKey("Deleted")) is { } deleted)
+        {
+            return [new NodeImage { Id = deleted["Deleted"] }];
+        }
+
+        return [];
     }
 
     private async Task<bool> StoresInContainerdAsync(CancellationToken cancellationToken)

@@ -75,7 +75,9 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
             // The time of a line is the time of its first chunk.
             _time = _isWithin ? _time : time;
             _stamp.Clear();
-            (_isStamp, _isDetails, _chunkBytes) = (false, true, 0);
+            _isStamp = false;
+            _isDetails = true;
+            _chunkBytes = 0;
             return true;
         }
 
@@ -127,7 +129,8 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     // The collected bytes are not a valid time, so they belong to the text.
     private void AddTimestampAsText(List<TaskLogLine> lines)
     {
-        (_isStamp, _chunkBytes) = (false, 0);
+        _isStamp = false;
+        _chunkBytes = 0;
         foreach (byte b in _stamp)
         {
             Add(b, lines);
@@ -147,7 +150,8 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
 
         if (++_chunkBytes == ChunkBytes)
         {
-            (_isStamp, _isWithin) = (true, true);
+            _isStamp = true;
+            _isWithin = true;
         }
     }
 
@@ -159,7 +163,9 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
             lines.Add(Cut());
         }
 
-        (_isStamp, _isWithin, _wasCut) = (true, false, false);
+        _isStamp = true;
+        _isWithin = false;
+        _wasCut = false;
     }
 
     // Terminals end their lines with \r\n. The first character belongs to the line, as in "docker logs".

@@ -3,6 +3,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Engine;
 
@@ -204,10 +205,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
                 bool isRequested = await WaitAsync(delay, stop);
                 if (_source is { } source && nodeId() is { } node && !await UpdateAsync(source, node, stop))
                 {
-                    next =
-                        isRequested ? JoinDelay
-                        : delay * 2 < Interval ? delay * 2
-                        : Interval;
+                    next = isRequested ? JoinDelay : ExponentialBackoff.GetNext(delay, Interval);
                 }
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)

@@ -47,7 +47,9 @@ internal static class LocalNetworks
                     $"the Docker Engine of this node has no settings named {spec.Network} for the network {create.Name}. "
                         + $"Run 'docker network create --config-only {spec.Network}' with the settings of this node."
                 );
-            (create.EnableIPv6, create.Options, create.IPAM) = (source.EnableIPv6, source.Options, source.IPAM);
+            create.EnableIPv6 = source.EnableIPv6;
+            create.Options = source.Options;
+            create.IPAM = source.IPAM;
             return;
         }
 

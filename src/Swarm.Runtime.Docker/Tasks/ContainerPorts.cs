@@ -55,10 +55,14 @@ internal static class ContainerPorts
         (task.Endpoint?.Ports ?? [])
             .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.TargetPort == target && p.Protocol == protocol)
             .MinBy(p =>
-                p.PublishedPort == published ? 0
-                : p.PublishedPort == 0 ? 1
-                : 2
-            )
+            {
+                if (p.PublishedPort == published)
+                {
+                    return 0;
+                }
+
+                return p.PublishedPort == 0 ? 1 : 2;
+            })
             ?.Name
         ?? "";
 }

@@ -9,10 +9,20 @@ namespace Swarm.Runtime.Docker;
 internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets sockets)
 {
     // Each node has its own directory, even if several nodes have the same option. So the cleanup of one node does not affect the others.
-    public string? DirectoryOf(string nodeId) =>
-        given is not null ? SecretsFiles.DirectoryOf(given, nodeId)
-        : engineIsHere && nodeId.Length > 0 ? SecretsFiles.FindMemory(nodeId)
-        : null;
+    public string? DirectoryOf(string nodeId)
+    {
+        if (given is not null)
+        {
+            return SecretsFiles.DirectoryOf(given, nodeId);
+        }
+
+        if (engineIsHere && nodeId.Length > 0)
+        {
+            return SecretsFiles.FindMemory(nodeId);
+        }
+
+        return null;
+    }
 
     public void Write(ContainerPlan plan, ClusterTask task)
     {

@@ -72,7 +72,9 @@ internal sealed class ExecFiles : IDisposable
     private void AddTerminal(TerminalSize size, UserAccount? user)
     {
         (SafeFileHandle master, string path) = LibC.CreateTerminal();
-        (_input, _outputs, TerminalPath) = (master, [(master, LogStream.Stdout)], path);
+        _input = master;
+        _outputs = [(master, LogStream.Stdout)];
+        TerminalPath = path;
         if (user is not null && LibC.fchownat(LibC.CurrentDirectory, in LibC.ToCString(path)[0], user.Uid, user.Gid, 0) != 0)
         {
             throw LibC.Failure($"cannot give the terminal to user {user.Name}");

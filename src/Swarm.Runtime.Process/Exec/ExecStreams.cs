@@ -47,7 +47,10 @@ internal sealed class ExecStreams
         IReadOnlyList<(SafeFileHandle File, LogStream Stream)> outputs
     )
     {
-        (_pid, _process, _input, _outputs) = (pid, process, input, [.. outputs]);
+        _pid = pid;
+        _process = process;
+        _input = input;
+        _outputs = [.. outputs];
         (_wakeRead, _wakeWrite) = ProcessWatcher.Pipe();
         new Thread(Loop) { IsBackground = true, Name = "swarm-exec" }.Start();
     }

@@ -93,7 +93,8 @@ internal sealed class LineFileWriter(string path) : IDisposable
         _batch.AsSpan(0, _count).CopyTo(larger);
         int count = _count;
         ReleaseBuffer();
-        (_batch, _count) = (larger, count);
+        _batch = larger;
+        _count = count;
     }
 
     private void ReleaseBuffer()
@@ -103,7 +104,8 @@ internal sealed class LineFileWriter(string path) : IDisposable
             ArrayPool<byte>.Shared.Return(_batch);
         }
 
-        (_batch, _count) = ([], 0);
+        _batch = [];
+        _count = 0;
     }
 
     // If the disk is full, a part of the batch may already be in the file.

@@ -219,10 +219,20 @@ internal static partial class ProcessPlanner
         for (string? part = user.Uid == 0 ? null : path; part is not null; part = Path.GetDirectoryName(part))
         {
             FileStatus status = FileStatus.Get(part, followLink: true);
-            UnixFileMode needed =
-                status.User == user.Uid ? UnixFileMode.UserExecute
-                : user.Groups.Contains(status.Group) ? UnixFileMode.GroupExecute
-                : UnixFileMode.OtherExecute;
+            UnixFileMode needed;
+            if (status.User == user.Uid)
+            {
+                needed = UnixFileMode.UserExecute;
+            }
+            else if (user.Groups.Contains(status.Group))
+            {
+                needed = UnixFileMode.GroupExecute;
+            }
+            else
+            {
+                needed = UnixFileMode.OtherExecute;
+            }
+
             if ((status.Mode & needed) == 0)
             {
                 return part;

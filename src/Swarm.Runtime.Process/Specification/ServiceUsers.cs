@@ -177,7 +177,8 @@ internal readonly record struct UserRange(uint First, uint Count)
     public bool IsIn(string map)
     {
         // Each line contains the first id, the first id outside of the namespace, and the number of ids.
-        (ulong first, ulong end) = (First, (ulong)First + Count);
+        ulong first = First;
+        ulong end = (ulong)First + Count;
         return map.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .Select(static words => (First: Number(words[0]), Count: Number(words[2])))

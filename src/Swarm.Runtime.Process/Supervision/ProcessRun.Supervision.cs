@@ -28,7 +28,8 @@ internal sealed partial class ProcessRun
     // Continues the state of an earlier agent.
     private void Restore(FoundTask found)
     {
-        (_state, _record) = (found.State, found.Record);
+        _state = found.State;
+        _record = found.Record;
         if (_state == RunState.New)
         {
             return;

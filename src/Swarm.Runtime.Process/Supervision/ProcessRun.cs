@@ -351,7 +351,9 @@ internal sealed partial class ProcessRun : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                (_state, _record, _restoreError) = (RunState.New, null, e);
+                _state = RunState.New;
+                _record = null;
+                _restoreError = e;
             }
         }
     }

@@ -64,7 +64,8 @@ internal sealed class ProcessScanner
                     return;
                 }
 
-                (current, _next) = (_next, null);
+                current = _next;
+                _next = null;
             }
 
             try

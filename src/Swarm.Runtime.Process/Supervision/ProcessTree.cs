@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Runtime.Process;
 
 /// <summary>
@@ -52,7 +54,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
     {
         long begin = time.GetTimestamp();
         var killed = new Dictionary<int, ProcessEntry>();
-        for (TimeSpan pause = MinDelay; ; pause = pause * 2 < MaxDelay ? pause * 2 : MaxDelay)
+        for (TimeSpan pause = MinDelay; ; pause = ExponentialBackoff.GetNext(pause, MaxDelay))
         {
             // A killed process releases its memory and its files before it ends. In this time, nothing shows its task.
             List<ProcessEntry> found = await FindAsync(supervisor);

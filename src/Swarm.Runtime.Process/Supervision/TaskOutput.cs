@@ -20,7 +20,10 @@ internal sealed class TaskOutput : IDisposable
 
     public TaskOutput(string taskId, TaskDirectory directory, LineLog log, PortFile ports, RunServices services)
     {
-        (_taskId, _log, _ports, _logger) = (taskId, log, ports, services.Logger);
+        _taskId = taskId;
+        _log = log;
+        _ports = ports;
+        _logger = services.Logger;
         _stdout = new RawOutput(directory.RawStdout, LogStream.Stdout, log, services.Options, services.Time);
         try
         {

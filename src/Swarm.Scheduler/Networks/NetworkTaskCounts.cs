@@ -15,10 +15,15 @@ internal sealed class NetworkTaskCounts
     private readonly Dictionary<string, (int OnDockerEngines, int OnNodes)> _tasks = new(StringComparer.Ordinal);
     private bool _hasFreedNetworks;
 
-    public static NetworkReach ReachOf(Node node) =>
-        DockerWorkers.IsDockerEngine(node) ? NetworkReach.DockerEngines
-        : DockerWorkers.HasGossip(node) ? NetworkReach.All
-        : NetworkReach.Nodes;
+    public static NetworkReach ReachOf(Node node)
+    {
+        if (DockerWorkers.IsDockerEngine(node))
+        {
+            return NetworkReach.DockerEngines;
+        }
+
+        return DockerWorkers.HasGossip(node) ? NetworkReach.All : NetworkReach.Nodes;
+    }
 
     /// <summary>
     /// Gets the id and the name of each network that connects the tasks of several nodes. The network for published ports is not included:

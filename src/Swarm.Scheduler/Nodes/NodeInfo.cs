@@ -168,10 +168,15 @@ public sealed class NodeInfo
         FreeMemoryBytes = Clamp((Node.Description?.Resources?.MemoryBytes ?? 0) - _reservedMemoryBytes);
     }
 
-    private static long Clamp(Int128 value) =>
-        value > long.MaxValue ? long.MaxValue
-        : value < long.MinValue ? long.MinValue
-        : (long)value;
+    private static long Clamp(Int128 value)
+    {
+        if (value > long.MaxValue)
+        {
+            return long.MaxValue;
+        }
+
+        return value < long.MinValue ? long.MinValue : (long)value;
+    }
 }
 
 /// <summary>Keeps a sum for each key. A key whose sum is zero is removed.</summary>

@@ -120,9 +120,12 @@ internal sealed class NodeOrder
     public NodeInfo? Before(int activeTasks, string id)
     {
         (int part, int index) = PlaceOf(activeTasks, id);
-        return index > 0 ? _parts[part][index - 1]
-            : part > 0 ? _parts[part - 1][^1]
-            : null;
+        if (index > 0)
+        {
+            return _parts[part][index - 1];
+        }
+
+        return part > 0 ? _parts[part - 1][^1] : null;
     }
 
     private static bool IsBefore(NodeInfo node, int activeTasks, string id) =>
@@ -157,7 +160,8 @@ internal sealed class NodeCursor(NodeOrder order)
         }
 
         _next.Index++;
-        (_activeTasks, _id) = (node.ActiveTasks, node.Id);
+        _activeTasks = node.ActiveTasks;
+        _id = node.Id;
         return node;
     }
 }

@@ -278,7 +278,8 @@ public sealed class NodeSet
             return;
         }
 
-        (NodeInfo node, string serviceId) = (placed.Node, placed.Task.ServiceId);
+        NodeInfo node = placed.Node;
+        string serviceId = placed.Task.ServiceId;
         if (placed.IsEnding)
         {
             node.CountEnding(serviceId, sign);

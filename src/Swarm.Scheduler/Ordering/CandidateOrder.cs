@@ -59,10 +59,12 @@ internal static class CandidateOrder
 
     private static IEnumerable<NodeInfo> FullestFirst(GroupContext group, NodeOrder order)
     {
-        (int activeTasks, string id) = (int.MaxValue, "");
+        int activeTasks = int.MaxValue;
+        string id = "";
         while (order.Before(activeTasks, id) is { } node)
         {
-            (activeTasks, id) = (node.ActiveTasks, node.Id);
+            activeTasks = node.ActiveTasks;
+            id = node.Id;
             if (group.TryMark(node) && !group.IsAvoided(node))
             {
                 yield return node;

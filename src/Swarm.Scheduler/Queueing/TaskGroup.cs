@@ -138,10 +138,20 @@ internal sealed class PendingTask(ClusterTask task, TaskGroup group) : IComparab
     public bool IsRemoved { get; set; }
 
     /// <summary>Orders the tasks of a group by slot, then by id.</summary>
-    public int CompareTo(PendingTask? other) =>
-        other is null ? 1
-        : Task.Slot != other.Task.Slot ? Task.Slot.CompareTo(other.Task.Slot)
-        : string.CompareOrdinal(Task.Id, other.Task.Id);
+    public int CompareTo(PendingTask? other)
+    {
+        if (other is null)
+        {
+            return 1;
+        }
+
+        if (Task.Slot != other.Task.Slot)
+        {
+            return Task.Slot.CompareTo(other.Task.Slot);
+        }
+
+        return string.CompareOrdinal(Task.Id, other.Task.Id);
+    }
 
     /// <summary>Gets the creation time of a task. Tasks without a time are the oldest.</summary>
     public static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue;

@@ -152,10 +152,15 @@ public sealed class RebalancePlanner(TaskPlacer placer)
     }
 
     // Compares two numbers of tasks after a move: 1 if the larger number became smaller, 0 if both were only exchanged.
-    private static int Compare(int from, int to) =>
-        to <= from ? 1
-        : to == from + 1 ? 0
-        : -1;
+    private static int Compare(int from, int to)
+    {
+        if (to <= from)
+        {
+            return 1;
+        }
+
+        return to == from + 1 ? 0 : -1;
+    }
 
     // Counts the tasks of the service on all nodes that have the same values of the first labels.
     private int CountTasks(MovableService service, NodeInfo like, int depth) =>

@@ -31,11 +31,27 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
     public string? FindProblem(Volume volume, bool isReader, bool isShared)
     {
         string name = volume.Spec?.Annotations?.Name ?? volume.Id;
-        return volume.PendingDelete ? $"volume {name} will be removed"
-            : !volume.IsCreated() ? $"volume {name} is not created yet"
-            : volume.Spec?.Availability == Availability.Drain ? $"volume {name} is drained"
-            : volume.Spec?.Availability == Availability.Pause ? $"volume {name} is paused"
-            : FindConflict(volume, name, isReader, isShared) ?? FindNodeProblem(volume, name);
+        if (volume.PendingDelete)
+        {
+            return $"volume {name} will be removed";
+        }
+
+        if (!volume.IsCreated())
+        {
+            return $"volume {name} is not created yet";
+        }
+
+        if (volume.Spec?.Availability == Availability.Drain)
+        {
+            return $"volume {name} is drained";
+        }
+
+        if (volume.Spec?.Availability == Availability.Pause)
+        {
+            return $"volume {name} is paused";
+        }
+
+        return FindConflict(volume, name, isReader, isShared) ?? FindNodeProblem(volume, name);
     }
 
     private string? FindConflict(Volume volume, string name, bool isReader, bool isShared)
@@ -62,12 +78,22 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
     {
         string plugin = volume.Spec?.Driver?.Name ?? "";
         NodeCSIInfo? info = node.Description?.CsiInfo.FirstOrDefault(i => i.PluginName == plugin);
-        return info is null ? $"no volume plugin {plugin}"
-            : !VolumeObjects.IsAccessible(volume.VolumeInfo.AccessibleTopology, info.AccessibleTopology)
-                ? $"volume {name} is not accessible"
-            : info.MaxVolumesPerNode > 0 && CountOthers(volume, plugin) >= info.MaxVolumesPerNode
-                ? $"plugin {plugin} has its maximum number of volumes"
-            : null;
+        if (info is null)
+        {
+            return $"no volume plugin {plugin}";
+        }
+
+        if (!VolumeObjects.IsAccessible(volume.VolumeInfo.AccessibleTopology, info.AccessibleTopology))
+        {
+            return $"volume {name} is not accessible";
+        }
+
+        if (info.MaxVolumesPerNode > 0 && CountOthers(volume, plugin) >= info.MaxVolumesPerNode)
+        {
+            return $"plugin {plugin} has its maximum number of volumes";
+        }
+
+        return null;
     }
 
     private int CountOthers(Volume volume, string plugin) =>

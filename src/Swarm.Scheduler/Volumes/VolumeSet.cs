@@ -155,10 +155,19 @@ internal sealed class VolumeSet
             .OrderBy(selection.Contains)
             .ThenBy(v => _users.GetValueOrDefault(v.Id)?.Count ?? 0)
             .FirstOrDefault();
-        reason =
-            best is not null ? null
-            : _byGroup.ContainsKey(group) ? $"no free volume in group {group}"
-            : $"no volume has the group {group}";
+        if (best is not null)
+        {
+            reason = null;
+        }
+        else if (_byGroup.ContainsKey(group))
+        {
+            reason = $"no free volume in group {group}";
+        }
+        else
+        {
+            reason = $"no volume has the group {group}";
+        }
+
         return best;
     }
 

@@ -62,10 +62,17 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             _reportedPorts.Remove(serviceId);
         }
 
-        return hasEndpoints || !_reportedPorts.TryAdd(serviceId, query.Port) ? null
-            : _tasksOfServices.ContainsKey(serviceId)
-                ? $"its tasks run, but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}"
-            : $"no task runs yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: {HowToReport}";
+        if (hasEndpoints || !_reportedPorts.TryAdd(serviceId, query.Port))
+        {
+            return null;
+        }
+
+        if (_tasksOfServices.ContainsKey(serviceId))
+        {
+            return $"its tasks run, but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}";
+        }
+
+        return $"no task runs yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: {HowToReport}";
     }
 
     /// <summary>Adds or replaces an object.</summary>
@@ -111,10 +118,20 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
-        IEnumerable<IStoreObject> known =
-            typeof(T) == typeof(Node) ? _nodes.Values
-            : typeof(T) == typeof(Service) ? _services.Values
-            : _tasks.Values;
+        IEnumerable<IStoreObject> known;
+        if (typeof(T) == typeof(Node))
+        {
+            known = _nodes.Values;
+        }
+        else if (typeof(T) == typeof(Service))
+        {
+            known = _services.Values;
+        }
+        else
+        {
+            known = _tasks.Values;
+        }
+
         foreach (IStoreObject o in known.Where(o => !ids.Contains(o.Id)).ToList())
         {
             Remove(o);
@@ -125,7 +142,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     public TableChanges TakeChanges()
     {
         var changes = new TableChanges(_hasListChanged, _haveAllChanged, _changedServices);
-        (_hasListChanged, _haveAllChanged) = (false, false);
+        _hasListChanged = false;
+        _haveAllChanged = false;
         _changedServices = _changedServices.Count > 0 ? new HashSet<string>(StringComparer.Ordinal) : _changedServices;
         return changes;
     }

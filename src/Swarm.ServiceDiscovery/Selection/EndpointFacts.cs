@@ -11,10 +11,20 @@ internal static class EndpointFacts
 {
     /// <summary>Gets whether a task can get requests. A task with a health check is RUNNING only while it is healthy.</summary>
     /// <returns>The standing of the task, without its node.</returns>
-    public static TaskStanding GetStanding(ClusterTask? task) =>
-        task is null || task.ObservedState() != TaskState.Running ? TaskStanding.None
-        : task.DesiredState > TaskState.Complete ? TaskStanding.Draining
-        : TaskStanding.Ready;
+    public static TaskStanding GetStanding(ClusterTask? task)
+    {
+        if (task is null || task.ObservedState() != TaskState.Running)
+        {
+            return TaskStanding.None;
+        }
+
+        if (task.DesiredState > TaskState.Complete)
+        {
+            return TaskStanding.Draining;
+        }
+
+        return TaskStanding.Ready;
+    }
 
     /// <summary>Gets whether two versions of a task lead to the same endpoints.</summary>
     /// <param name="before">The earlier version. Null if there is none.</param>

@@ -18,11 +18,24 @@ internal static class PortSelection
     /// <returns>The ports. For a port on the task's node, the published port is the port that the task has reported.</returns>
     public static List<PortConfig> GetPorts(Service service, ClusterTask task)
     {
-        IReadOnlyList<PortConfig> configured =
-            task.Endpoint is { Ports.Count: > 0 } assigned ? assigned.Ports
-            : service.Endpoint is { Ports.Count: > 0 } allocated ? allocated.Ports
-            : service.Spec?.Endpoint is { } requested ? requested.Ports
-            : [];
+        IReadOnlyList<PortConfig> configured;
+        if (task.Endpoint is { Ports.Count: > 0 } assigned)
+        {
+            configured = assigned.Ports;
+        }
+        else if (service.Endpoint is { Ports.Count: > 0 } allocated)
+        {
+            configured = allocated.Ports;
+        }
+        else if (service.Spec?.Endpoint is { } requested)
+        {
+            configured = requested.Ports;
+        }
+        else
+        {
+            configured = [];
+        }
+
         List<PortConfig> reported = [.. task.Status?.PortStatus?.Ports ?? []];
         var ports = new List<PortConfig>();
         var unreported = new List<PortConfig>();

@@ -32,14 +32,16 @@ public sealed class SharedTaskFields
             return null;
         }
 
-        (byte[] specBytes, byte[] annotationBytes) = (BytesOf(spec), BytesOf(annotations));
+        byte[] specBytes = BytesOf(spec);
+        byte[] annotationBytes = BytesOf(annotations);
         if (specBytes.Length + annotationBytes.Length < MinBytes)
         {
             return null;
         }
 
         ClusterTask own = task.ShallowCopy();
-        (own.Spec, own.ServiceAnnotations) = (null, null);
+        own.Spec = null;
+        own.ServiceAnnotations = null;
         return (own, specBytes, annotationBytes);
     }
 

@@ -34,11 +34,24 @@ public static class ClusterLeftovers
                 .GroupBy(static t => t.ServiceId, StringComparer.Ordinal)
         )
         {
-            string? found =
-                state.Get<Service>(tasks.Key) is not { } service ? FindTaskWithoutService(tasks)
-                : limit < 0 ? null
-                : service.IsJob() ? FindOldRun(service, tasks, limit)
-                : FindOldTask(service, tasks, limit);
+            string? found;
+            if (state.Get<Service>(tasks.Key) is not { } service)
+            {
+                found = FindTaskWithoutService(tasks);
+            }
+            else if (limit < 0)
+            {
+                found = null;
+            }
+            else if (service.IsJob())
+            {
+                found = FindOldRun(service, tasks, limit);
+            }
+            else
+            {
+                found = FindOldTask(service, tasks, limit);
+            }
+
             if (found is not null)
             {
                 return found;

@@ -86,7 +86,8 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
             return;
         }
 
-        (_due, Delay) = (due, dueTime);
+        _due = due;
+        Delay = dueTime;
         host.Loop.SetTimer(this, due);
     }
 }

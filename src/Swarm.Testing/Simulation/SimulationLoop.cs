@@ -163,7 +163,8 @@ public sealed class SimulationLoop
         end = timers.Where(t => t.Element.Delay >= longDelay).Select(static t => t.Priority.Due).Append(end).Min();
         if (end > Now)
         {
-            (Skipped, Now) = (Skipped + (end - Now), end);
+            Skipped = Skipped + (end - Now);
+            Now = end;
         }
     }
 

@@ -107,9 +107,17 @@ internal sealed partial class Template : GoTemplate
         (int min, Func<IReadOnlyList<object?>, object?> run) = _functions.TryGetValue(name, out var function)
             ? function
             : throw Invalid($"there is no function '{name}'. Fields start with a dot, as in {{{{.Name}}}}");
-        return IsLeftOut ? null
-            : arguments.Count >= min ? run(arguments)
-            : throw Invalid($"the function '{name}' needs {min} arguments, as in {{{{{name} .Name{(min > 1 ? " \"a\"" : "")}}}}}");
+        if (IsLeftOut)
+        {
+            return null;
+        }
+
+        if (arguments.Count >= min)
+        {
+            return run(arguments);
+        }
+
+        throw Invalid($"the function '{name}' needs {min} arguments, as in {{{{{name} .Name{(min > 1 ? " \"a\"" : "")}}}}}");
     }
 
     protected override string Print(object? value) => TemplateValues.Format(value);

@@ -30,12 +30,20 @@ internal static class TemplateValues
             case null:
                 return null;
             case TableRow row:
-                return row.TryGet(name, out string? cell) ? cell
-                    : HasField(row.Source, name) ? Get(row.Source, name)
-                    : throw Template.Invalid(
-                        $"there is no field '{name}'. Possible columns: {string.Join(", ", row.Columns.Select(static c => c.Name))}. "
-                            + "--format json shows more fields"
-                    );
+                if (row.TryGet(name, out string? cell))
+                {
+                    return cell;
+                }
+
+                if (HasField(row.Source, name))
+                {
+                    return Get(row.Source, name);
+                }
+
+                throw Template.Invalid(
+                    $"there is no field '{name}'. Possible columns: {string.Join(", ", row.Columns.Select(static c => c.Name))}. "
+                        + "--format json shows more fields"
+                );
             case Struct fields:
                 return FindKey(fields, name) is { } key
                     ? Unwrap(fields.Fields[key])

@@ -71,15 +71,28 @@ internal sealed class HostFlags
         }
     }
 
-    private static string Parse(string text) =>
-        text.Contains("://", StringComparison.Ordinal)
-            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com")
-        : text.Contains(':', StringComparison.Ordinal) ? TaskText.ParseHost(text)
-        : text.Contains('.', StringComparison.Ordinal) && !IsLine(text) ? text
-        : throw new SwarmException(
+    private static string Parse(string text)
+    {
+        if (text.Contains("://", StringComparison.Ordinal))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com");
+        }
+
+        if (text.Contains(':', StringComparison.Ordinal))
+        {
+            return TaskText.ParseHost(text);
+        }
+
+        if (text.Contains('.', StringComparison.Ordinal) && !IsLine(text))
+        {
+            return text;
+        }
+
+        throw new SwarmException(
             SwarmErrorCode.InvalidArgument,
             "use a host name such as shop.example.com, or NAME:ADDRESS such as database:10.0.0.5"
         );
+    }
 
     // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
     private static bool IsLine(string host) => host.Any(char.IsWhiteSpace);

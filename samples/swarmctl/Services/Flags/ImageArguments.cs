@@ -56,8 +56,11 @@ internal static class ImageArguments
         bool isProcess =
             flags.Contains("--runtime=process") || (runtime >= 0 && runtime + 1 < flags.Length && flags[runtime + 1] == "process");
         bool hasCommand = Array.Exists(flags, static f => f == "--command" || f.StartsWith("--command=", StringComparison.Ordinal));
-        return !isProcess ? "--image"
-            : hasCommand ? "--args"
-            : "--command";
+        if (!isProcess)
+        {
+            return "--image";
+        }
+
+        return hasCommand ? "--args" : "--command";
     }
 }

@@ -58,10 +58,20 @@ internal sealed class LoadMeter(
             }
             else if (service.Metrics.Count > 0)
             {
-                TaskRunner?[] owners =
-                    ScalingSettings.IsPageInTasks(service.MetricsPage) ? [.. tasks[service.ServiceId]]
-                    : IsManager ? [null]
-                    : [];
+                TaskRunner?[] owners;
+                if (ScalingSettings.IsPageInTasks(service.MetricsPage))
+                {
+                    owners = [.. tasks[service.ServiceId]];
+                }
+                else if (IsManager)
+                {
+                    owners = [null];
+                }
+                else
+                {
+                    owners = [];
+                }
+
                 reads.AddRange(owners.Select(task => (Func<Task>)(() => ReadPageAsync(service, task, load, before))));
             }
         }

@@ -50,7 +50,8 @@ internal static class MetricsPage
     public static (double? Sum, bool IsCounter) Find(string page, string metric)
     {
         string[] parts = metric.TrimEnd('}').Split('{');
-        (string name, string[] labels) = (parts[0], parts.Length > 1 ? parts[1].Split(',') : []);
+        string name = parts[0];
+        string[] labels = parts.Length > 1 ? parts[1].Split(',') : [];
         double? sum = null;
         bool isCounter = name.EndsWith("_total", StringComparison.Ordinal);
         string type = $"# TYPE {name} ";
@@ -79,10 +80,10 @@ internal static class MetricsPage
                 };
 
                 // A negative sample is an error. Other samples must not hide it.
-                sum =
-                    sum < 0 ? sum
-                    : value < 0 ? value
-                    : (sum ?? 0) + value;
+                if (sum is not < 0)
+                {
+                    sum = value < 0 ? value : (sum ?? 0) + value;
+                }
             }
         }
 

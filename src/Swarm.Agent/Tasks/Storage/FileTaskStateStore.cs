@@ -128,7 +128,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         FileStream locked = SafeFile.OpenLocked(_path + ".lock", FileMode.OpenOrCreate);
         try
         {
-            (_end, _tasks) = (null, new(StringComparer.Ordinal));
+            _end = null;
+            _tasks = new(StringComparer.Ordinal);
             Read();
             return locked;
         }
@@ -150,7 +151,9 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             {
                 RequireKnownFormat(file);
                 (List<TaskStateWrite> writes, int firstEnd, int end) = TaskStateFormat.Decode(file);
-                (_tasks, _end, _maxLength) = (Apply(_tasks, writes), end, (2L * firstEnd) + MinGrowth);
+                _tasks = Apply(_tasks, writes);
+                _end = end;
+                _maxLength = (2L * firstEnd) + MinGrowth;
             }
         }
         catch (Exception e)
@@ -187,7 +190,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             using SafeFileHandle file = File.OpenHandle(_path, FileMode.Open, FileAccess.Write);
             RandomAccess.Write(file, record, found.Length);
             RandomAccess.FlushToDisk(file);
-            (_tasks, _end) = (Apply(_tasks, writes), found.Length + record.Length);
+            _tasks = Apply(_tasks, writes);
+            _end = found.Length + record.Length;
         }
         else
         {
@@ -212,7 +216,9 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         // The write-ahead log of format 1.
         File.Delete(_path + "-wal");
         SafeFile.SyncDirectory(DirectoryPath);
-        (_tasks, _end, _maxLength) = (tasks, file.Length, (2L * file.Length) + MinGrowth);
+        _tasks = tasks;
+        _end = file.Length;
+        _maxLength = (2L * file.Length) + MinGrowth;
     }
 
     [LoggerMessage(

@@ -55,8 +55,10 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     {
         while (_pending.Count > 0)
         {
-            (List<TaskStateWrite> batch, TaskCompletionSource<bool> done) = (_pending, _done);
-            (_pending, _done) = ([], NewDone());
+            List<TaskStateWrite> batch = _pending;
+            TaskCompletionSource<bool> done = _done;
+            _pending = [];
+            _done = NewDone();
             done.SetResult(await WriteWithRetriesAsync(batch));
         }
 

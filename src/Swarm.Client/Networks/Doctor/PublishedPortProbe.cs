@@ -51,9 +51,17 @@ internal static class PublishedPortProbe
     internal static string Summarize(IReadOnlyCollection<string> errors)
     {
         string[] failed = [.. errors.Where(static e => e.Length > 0)];
-        return failed.Length == 0 ? ""
-            : failed.Length == errors.Count ? failed[0]
-            : $"{failed.Length} of {errors.Count} connections failed ({failed[0]})";
+        if (failed.Length == 0)
+        {
+            return "";
+        }
+
+        if (failed.Length == errors.Count)
+        {
+            return failed[0];
+        }
+
+        return $"{failed.Length} of {errors.Count} connections failed ({failed[0]})";
     }
 
     private static async Task<string> ConnectAsync(IPEndPoint to, TimeProvider time, CancellationToken cancellationToken)

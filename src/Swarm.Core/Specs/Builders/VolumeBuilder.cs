@@ -76,7 +76,8 @@ public sealed class VolumeBuilder
         Change(spec =>
         {
             spec.AccessMode ??= new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() };
-            (spec.AccessMode.Scope, spec.AccessMode.Sharing) = (scope, sharing);
+            spec.AccessMode.Scope = scope;
+            spec.AccessMode.Sharing = sharing;
         });
 
     /// <summary>Sets the size of the volume.</summary>

@@ -42,10 +42,18 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     /// <summary>The version to pull: the digest, or the tag if there is no digest.</summary>
     public string PullTag => Digest ?? TagOrDefault;
 
-    private string FamiliarName =>
-        Registry != DefaultRegistry ? $"{Registry}/{Repository}"
-        : Repository.Split('/') is ["library", string name] ? name
-        : Repository;
+    private string FamiliarName
+    {
+        get
+        {
+            if (Registry != DefaultRegistry)
+            {
+                return $"{Registry}/{Repository}";
+            }
+
+            return Repository.Split('/') is ["library", string name] ? name : Repository;
+        }
+    }
 
     private string Suffix => (Tag is null ? "" : ":" + Tag) + (Digest is null ? "" : "@" + Digest);
 
@@ -75,12 +83,22 @@ public sealed partial record ImageReference(string Registry, string Repository, 
         }
 
         ImageReference image = Split(text, out _);
-        return image.Digest is { } digest && !KnownDigestPattern().IsMatch(digest)
-                ? Describe(text, $"'{digest}' is not a valid digest. Use sha256: and 64 hexadecimal digits")
-            : image.FindNameProblem(text) is { } problem ? Describe(text, problem)
-            : image.Registry.Length + 1 + image.Repository.Length > MaxName
-                ? Describe(text[..40] + "…", $"the repository name is longer than {MaxName} characters")
-            : null;
+        if (image.Digest is { } digest && !KnownDigestPattern().IsMatch(digest))
+        {
+            return Describe(text, $"'{digest}' is not a valid digest. Use sha256: and 64 hexadecimal digits");
+        }
+
+        if (image.FindNameProblem(text) is { } problem)
+        {
+            return Describe(text, problem);
+        }
+
+        if (image.Registry.Length + 1 + image.Repository.Length > MaxName)
+        {
+            return Describe(text[..40] + "…", $"the repository name is longer than {MaxName} characters");
+        }
+
+        return null;
     }
 
     /// <inheritdoc/>
@@ -96,7 +114,8 @@ public sealed partial record ImageReference(string Registry, string Repository, 
         int colon = name.LastIndexOf(':');
         if (colon > name.LastIndexOf('/'))
         {
-            (name, tag) = (name[..colon], name[(colon + 1)..]);
+            tag = name[(colon + 1)..];
+            name = name[..colon];
         }
 
         // The first part is a registry only if it looks like one. Example: "a/b" is a repository of docker.io, but "a.b/c" is not.
@@ -111,15 +130,35 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
     private static string Describe(string text, string problem) => $"invalid image reference '{text}': {problem}";
 
-    private string? FindNameProblem(string text) =>
-        !TagPattern().IsMatch(TagOrDefault)
-            ? $"'{Tag}' is not a valid tag. Use 1 to 128 letters, digits, '_', '.' and '-'. The first character must not be '.' or '-'"
-        : IdPattern().IsMatch(text) ? "it is an image id, but a name is required"
-        : !RegistryPattern().IsMatch(Registry) ? $"'{Registry}' is not a valid registry"
-        : Repository.AsSpan().ContainsAnyInRange('A', 'Z') ? "the repository name must be in lower case"
-        : !RepositoryPattern().IsMatch(Repository)
-            ? "the repository name can contain only lower-case letters and digits, with '.', '_', '__' or '-' between them"
-        : null;
+    private string? FindNameProblem(string text)
+    {
+        if (!TagPattern().IsMatch(TagOrDefault))
+        {
+            return $"'{Tag}' is not a valid tag. Use 1 to 128 letters, digits, '_', '.' and '-'. The first character must not be '.' or '-'";
+        }
+
+        if (IdPattern().IsMatch(text))
+        {
+            return "it is an image id, but a name is required";
+        }
+
+        if (!RegistryPattern().IsMatch(Registry))
+        {
+            return $"'{Registry}' is not a valid registry";
+        }
+
+        if (Repository.AsSpan().ContainsAnyInRange('A', 'Z'))
+        {
+            return "the repository name must be in lower case";
+        }
+
+        if (!RepositoryPattern().IsMatch(Repository))
+        {
+            return "the repository name can contain only lower-case letters and digits, with '.', '_', '__' or '-' between them";
+        }
+
+        return null;
+    }
 
     [GeneratedRegex(@"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}\z")]
     private static partial Regex TagPattern();

@@ -108,10 +108,20 @@ internal static class TemplateValidator
 
     private static IEnumerable<string> Environment(TaskSpec task) => task.Container?.Env ?? Process(task)?.Env ?? [];
 
-    private static IEnumerable<string> Arguments(TaskSpec task) =>
-        task.Container is { } container ? [.. container.Command, .. container.Args, .. container.Healthcheck?.Test ?? []]
-        : Process(task) is { } process ? [process.Command, .. process.Args]
-        : [];
+    private static IEnumerable<string> Arguments(TaskSpec task)
+    {
+        if (task.Container is { } container)
+        {
+            return [.. container.Command, .. container.Args, .. container.Healthcheck?.Test ?? []];
+        }
+
+        if (Process(task) is { } process)
+        {
+            return [process.Command, .. process.Args];
+        }
+
+        return [];
+    }
 
     private static ProcessSpec? Process(TaskSpec task) =>
         task.Generic is { Payload: { } payload } generic

@@ -25,7 +25,9 @@ internal sealed class ContainerPlacer
     {
         PlacementOptions own = options.WithPlugins([]);
         own.Plugins = [.. options.Plugins.Select(plugin => plugin is ConstraintFilter ? _conditions : plugin)];
-        (_placer, _strategy, _random) = (new TaskPlacer(new NodeSet(own)), strategy, new SeededRandom(seed));
+        _placer = new TaskPlacer(new NodeSet(own));
+        _strategy = strategy;
+        _random = new SeededRandom(seed);
     }
 
     private NodeSet Nodes => _placer.Nodes;

@@ -165,9 +165,17 @@ internal sealed class CreateBody
     private List<string> ReadLabel(string label)
     {
         string text = Json["Labels"].GetText(label);
-        return text.Length == 0 ? []
-            : JsonFields.Parse(Encoding.UTF8.GetBytes(text)) is JsonArray items ? [.. items.Select(static i => i.AsText())]
-            : throw EngineApiException.BadRequest($"invalid label {label}: use a list, for example [\"storage==ssd\"]");
+        if (text.Length == 0)
+        {
+            return [];
+        }
+
+        if (JsonFields.Parse(Encoding.UTF8.GetBytes(text)) is JsonArray items)
+        {
+            return [.. items.Select(static i => i.AsText())];
+        }
+
+        throw EngineApiException.BadRequest($"invalid label {label}: use a list, for example [\"storage==ssd\"]");
     }
 }
 

@@ -12,8 +12,14 @@ internal sealed partial class PlacementExpression
 {
     private readonly Regex _pattern;
 
-    private PlacementExpression(string text, string key, bool isEqual, bool isPreference, Regex pattern) =>
-        (Text, Key, IsEqual, IsPreference, _pattern) = (text, key, isEqual, isPreference, pattern);
+    private PlacementExpression(string text, string key, bool isEqual, bool isPreference, Regex pattern)
+    {
+        Text = text;
+        Key = key;
+        IsEqual = isEqual;
+        IsPreference = isPreference;
+        _pattern = pattern;
+    }
 
     /// <summary>Gets the condition as the user wrote it.</summary>
     public string Text { get; }

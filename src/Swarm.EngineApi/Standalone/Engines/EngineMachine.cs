@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>
@@ -28,22 +30,28 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
     public EngineAction GetNext(DateTimeOffset now, out TimeSpan delay)
     {
         delay = _dueAt > now ? _dueAt - now : TimeSpan.Zero;
-        return delay > TimeSpan.Zero ? EngineAction.Wait
-            : _isConnected ? EngineAction.Check
-            : EngineAction.Connect;
+        if (delay > TimeSpan.Zero)
+        {
+            return EngineAction.Wait;
+        }
+
+        return _isConnected ? EngineAction.Check : EngineAction.Connect;
     }
 
     /// <summary>The engine is connected, and its containers are known.</summary>
     public void Connected(DateTimeOffset now)
     {
-        (_isConnected, State, Problem) = (true, EngineState.Ready, "");
+        _isConnected = true;
+        State = EngineState.Ready;
+        Problem = "";
         _dueAt = now + checkInterval;
     }
 
     /// <summary>The engine responded to a check.</summary>
     public void Responded(DateTimeOffset now)
     {
-        (_hasResponded, _delay) = (true, TimeSpan.Zero);
+        _hasResponded = true;
+        _delay = TimeSpan.Zero;
         _dueAt = now + checkInterval;
     }
 
@@ -65,16 +73,17 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         Problem = problem;
         if (_isConnected && _hasResponded)
         {
-            (_isConnected, _hasResponded, _dueAt) = (false, false, now);
+            _isConnected = false;
+            _hasResponded = false;
+            _dueAt = now;
             return;
         }
 
         TimeSpan maxDelay = checkInterval > retryDelay ? checkInterval : retryDelay;
-        _delay =
-            _delay == TimeSpan.Zero ? retryDelay
-            : _delay * 2 < maxDelay ? _delay * 2
-            : maxDelay;
-        (_isConnected, State, _dueAt) = (false, EngineState.Gone, now + _delay);
+        _delay = _delay == TimeSpan.Zero ? retryDelay : ExponentialBackoff.GetNext(_delay, maxDelay);
+        _isConnected = false;
+        State = EngineState.Gone;
+        _dueAt = now + _delay;
     }
 
     /// <summary>The engine responds, but it cannot be part of this cluster.</summary>

@@ -43,7 +43,11 @@ internal sealed class EngineMember : IAsyncDisposable
         ILogger logger
     )
     {
-        (_endpoint, _options, _cluster, _time, _logger) = (endpoint, options, cluster, time, logger);
+        _endpoint = endpoint;
+        _options = options;
+        _cluster = cluster;
+        _time = time;
+        _logger = logger;
         _clock = new MonotonicClock(time);
         var connector = new DockerEngineConnector(
             new DockerExecutorOptions { Endpoint = endpoint, CertificateDirectory = options.CertificateDirectory }

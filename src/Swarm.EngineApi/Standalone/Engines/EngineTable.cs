@@ -112,10 +112,22 @@ internal sealed class EngineTable(ContainerPlacer placer)
         int end = reference.IndexOf('/', StringComparison.Ordinal);
         string name = reference[(end + 1)..];
         FoundContainer[] candidates = [.. Containers.Where(c => end < 0 || c.Engine.Name == reference[..end])];
-        return name.Length == 0 ? []
-            : Array.FindAll(candidates, c => c.Container.Id == name) is { Length: > 0 } byId ? byId
-            : Array.FindAll(candidates, c => c.Container.Name == name) is { Length: > 0 } byName ? byName
-            : Array.FindAll(candidates, c => c.Container.Id.StartsWith(name, StringComparison.Ordinal));
+        if (name.Length == 0)
+        {
+            return [];
+        }
+
+        if (Array.FindAll(candidates, c => c.Container.Id == name) is { Length: > 0 } byId)
+        {
+            return byId;
+        }
+
+        if (Array.FindAll(candidates, c => c.Container.Name == name) is { Length: > 0 } byName)
+        {
+            return byName;
+        }
+
+        return Array.FindAll(candidates, c => c.Container.Id.StartsWith(name, StringComparison.Ordinal));
     }
 
     /// <summary>
@@ -174,10 +186,15 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>Gets the resources that the containers of an engine reserve.</summary>
     public (long NanoCpus, long MemoryBytes) GetReserved(string engineId) => placer.GetReserved(engineId);
 
-    private static string[] GetValues(ContainerRecord container, string key) =>
-        key == "container" ? [container.Name, container.Id]
-        : container.Labels.TryGetValue(key, out string? label) ? [label]
-        : [];
+    private static string[] GetValues(ContainerRecord container, string key)
+    {
+        if (key == "container")
+        {
+            return [container.Name, container.Id];
+        }
+
+        return container.Labels.TryGetValue(key, out string? label) ? [label] : [];
+    }
 
     private static FoundContainer Create(KnownEngine engine, ContainerRecord container) =>
         new(engine.Address, engine.Details, engine.IsReady, container);

@@ -46,11 +46,19 @@ internal static class ObjectFinder
     )
     {
         IReadOnlyList<EngineResult> found = await cluster.FindObjectsAsync(request, path, reference);
-        return found.Count == 0 ? throw missing
-            : found.Count == 1 || ObjectList.IsShared(found[0].Json) ? found[0]
-            : throw EngineApiException.BadRequest(
-                $"{reference} is ambiguous ({found.Count} matches found): "
-                    + $"use {string.Join(" or ", found.Select(r => $"{r.Engine.Name}/{r.Json.GetText("Name")}"))}"
-            );
+        if (found.Count == 0)
+        {
+            throw missing;
+        }
+
+        if (found.Count == 1 || ObjectList.IsShared(found[0].Json))
+        {
+            return found[0];
+        }
+
+        throw EngineApiException.BadRequest(
+            $"{reference} is ambiguous ({found.Count} matches found): "
+                + $"use {string.Join(" or ", found.Select(r => $"{r.Engine.Name}/{r.Json.GetText("Name")}"))}"
+        );
     }
 }

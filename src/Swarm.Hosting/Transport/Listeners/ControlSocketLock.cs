@@ -47,10 +47,20 @@ public sealed class ControlSocketLock : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             acquired?.Dispose();
-            string reason =
-                e is DirectoryNotFoundException ? $"its directory does not exist. Create the directory or set another {setting}."
-                : e is UnauthorizedAccessException ? $"permission denied. Set another {setting}, or run as a user with this permission."
-                : e.Message.TrimEnd('.');
+            string reason;
+            if (e is DirectoryNotFoundException)
+            {
+                reason = $"its directory does not exist. Create the directory or set another {setting}.";
+            }
+            else if (e is UnauthorizedAccessException)
+            {
+                reason = $"permission denied. Set another {setting}, or run as a user with this permission.";
+            }
+            else
+            {
+                reason = e.Message.TrimEnd('.');
+            }
+
             throw Rejected(path, $"cannot be created: {reason}", e);
         }
         catch

@@ -65,16 +65,22 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
-        (_isLeader, _view, _nextRequest) = (true, view, now);
+        _isLeader = true;
+        _view = view;
+        _nextRequest = now;
         ReadCluster();
         Check(now);
     }
 
     public void StopLeading()
     {
-        (_isLeader, _isWriting, _due, _authority) = (false, false, null, null);
+        _isLeader = false;
+        _isWriting = false;
+        _due = null;
+        _authority = null;
         Outputs.Clear();
-        (_newRoot, Problem) = (ByteString.Empty, "");
+        _newRoot = ByteString.Empty;
+        Problem = "";
         _offline.Clear();
         ClearNodes();
     }
@@ -165,7 +171,9 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
             return;
         }
 
-        (_newRoot, _authority, Problem) = (root, null, "");
+        _newRoot = root;
+        _authority = null;
+        Problem = "";
         ClearNodes();
         if (root.IsEmpty)
         {

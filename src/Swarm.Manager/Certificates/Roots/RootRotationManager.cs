@@ -33,7 +33,9 @@ internal sealed class RootRotationManager : IStartable
         ILogger logger
     )
     {
-        (_issuer, _managers, _logger) = (issuer, managers, logger);
+        _issuer = issuer;
+        _managers = managers;
+        _logger = logger;
         _core = new RootRotationCore(options, issuer);
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = LogProblem };
     }

@@ -18,7 +18,15 @@ public sealed class ManagerDisk : IDisposable
         ManagerKeys keys,
         MembersFile file,
         RaftMemberTable members
-    ) => (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
+    )
+    {
+        Log = log;
+        Identity = identity;
+        Initial = initial;
+        Keys = keys;
+        _file = file;
+        Members = members;
+    }
 
     internal RaftDisk Log { get; }
 

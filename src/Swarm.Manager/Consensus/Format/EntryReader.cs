@@ -103,7 +103,10 @@ internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
             return false; // No field of a log entry has another type.
         }
 
-        (Number, Start, End, Value) = ((int)(tag >> 3), End, at, value);
+        Number = (int)(tag >> 3);
+        Start = End;
+        End = at;
+        Value = value;
         return true;
     }
 

@@ -224,13 +224,16 @@ internal sealed class ProtobufFieldReader(Stream content)
     {
         if (_start == _end)
         {
-            (_start, _end) = (0, 0);
+            _start = 0;
+            _end = 0;
         }
         else if (_end == _buffer.Length)
         {
             byte[] target = _start > 0 ? _buffer : new byte[Math.Min(2L * _buffer.Length, Array.MaxLength)];
             _buffer.AsSpan(_start, _end - _start).CopyTo(target);
-            (_buffer, _start, _end) = (target, 0, _end - _start);
+            _buffer = target;
+            _end = _end - _start;
+            _start = 0;
         }
 
         int read = content.Read(_buffer, _end, _buffer.Length - _end);

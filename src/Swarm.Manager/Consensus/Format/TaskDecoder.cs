@@ -192,7 +192,8 @@ internal sealed class TaskDecoder
     {
         if (_cache is null || _cachedBytes > MaxCachedBytes)
         {
-            (_cache, _cachedBytes) = (new (byte[]?, object?)[Slots], 0);
+            _cache = new (byte[]?, object?)[Slots];
+            _cachedBytes = 0;
         }
 
         _cachedBytes += bytes.Length - (_cache[slot].Bytes?.Length ?? 0);

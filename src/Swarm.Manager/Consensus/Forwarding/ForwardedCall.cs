@@ -161,9 +161,12 @@ internal sealed class ForwardedCall
             );
         bool isLost =
             RpcErrors.IsTransportError(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
-        return isRejected || (isLost && isRepeatable) ? ErrorAction.Retry
-            : isLost ? ErrorAction.Unknown
-            : ErrorAction.Return;
+        if (isRejected || (isLost && isRepeatable))
+        {
+            return ErrorAction.Retry;
+        }
+
+        return isLost ? ErrorAction.Unknown : ErrorAction.Return;
     }
 
     /// <summary>Converts an error of the leader to the error of this call.</summary>
@@ -419,14 +422,21 @@ internal sealed class ForwardedCall
             return new SwarmException(SwarmErrorCode.Unavailable, LeadershipLost, error);
         }
 
-        return error is not RpcException failure || route.IsLocal ? error
-            : RpcErrors.IsTransportError(failure)
-                ? new SwarmException(
-                    SwarmErrorCode.Unavailable,
-                    $"the connection to the leader was lost: {RpcErrors.ToSwarmException(failure).Message}",
-                    failure
-                )
-            : ToCallError(failure);
+        if (error is not RpcException failure || route.IsLocal)
+        {
+            return error;
+        }
+
+        if (RpcErrors.IsTransportError(failure))
+        {
+            return new SwarmException(
+                SwarmErrorCode.Unavailable,
+                $"the connection to the leader was lost: {RpcErrors.ToSwarmException(failure).Message}",
+                failure
+            );
+        }
+
+        return ToCallError(failure);
     }
 
     // Read the next message only after the caller has received this one. So a slow caller also slows down the leader.

@@ -125,7 +125,8 @@ internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, Cancell
                 return false;
             }
 
-            (_current, _taken) = (next, _taken + 1);
+            _current = next;
+            _taken = _taken + 1;
             return true;
         }
     }

@@ -62,7 +62,10 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(mailbox);
         Options = options ?? new LeaderForwardingOptions();
         Options.Validate();
-        (_resolver, _connector, _mailbox, _logger) = (resolver, connector, mailbox, logger ?? NullLogger.Instance);
+        _resolver = resolver;
+        _connector = connector;
+        _mailbox = mailbox;
+        _logger = logger ?? NullLogger.Instance;
         resolver.Changed += OnChanged;
         OnChanged(this, EventArgs.Empty);
     }

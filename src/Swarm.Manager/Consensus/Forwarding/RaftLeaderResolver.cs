@@ -45,9 +45,17 @@ internal sealed class RaftLeaderResolver : ILeaderResolver
             }
 
             ulong leader = _node.Leader;
-            return leader == _node.Id ? new LeaderState(0, IsCatchingUp: true)
-                : leader != 0 && _members.Find(leader) is { } peer ? new LeaderState(0, new ManagerPeer(peer.NodeId, peer.Address))
-                : default;
+            if (leader == _node.Id)
+            {
+                return new LeaderState(0, IsCatchingUp: true);
+            }
+
+            if (leader != 0 && _members.Find(leader) is { } peer)
+            {
+                return new LeaderState(0, new ManagerPeer(peer.NodeId, peer.Address));
+            }
+
+            return default;
         }
     }
 

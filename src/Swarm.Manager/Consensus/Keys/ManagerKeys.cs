@@ -31,7 +31,11 @@ public sealed class ManagerKeys : IDisposable
 
     private ManagerKeys(string path, KeyRing ring, IBlockFileSystem files, IRandomBytes random, bool readOnly)
     {
-        (Path, _ring, _files, _random, _readOnly) = (path, ring, files, random, readOnly);
+        Path = path;
+        _ring = ring;
+        _files = files;
+        _random = random;
+        _readOnly = readOnly;
         _cipher = new AesGcmLogCipher(random);
         foreach (DataKey key in ring.Keys)
         {

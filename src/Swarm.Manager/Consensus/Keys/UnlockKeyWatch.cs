@@ -39,7 +39,11 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(mailbox);
         ArgumentNullException.ThrowIfNull(changed);
-        (_feed, _keys, _mailbox, _changed, _logger) = (feed, keys, mailbox, changed, logger ?? NullLogger.Instance);
+        _feed = feed;
+        _keys = keys;
+        _mailbox = mailbox;
+        _changed = changed;
+        _logger = logger ?? NullLogger.Instance;
     }
 
     /// <summary>Starts the watch.</summary>

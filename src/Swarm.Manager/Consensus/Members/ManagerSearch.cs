@@ -38,7 +38,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private ITimer? _timer;
     private DateTimeOffset? _missingSince;
     private DateTimeOffset _nextSearch = DateTimeOffset.MinValue;
-    private GrowingDelay? _leaderSearch;
+    private ExponentialBackoff? _leaderSearch;
     private Task _searching = Task.CompletedTask;
 
     /// <summary>Starts to check whether the managers reach each other.</summary>
@@ -68,7 +68,9 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         bool hasLeader = consensus.Node.Leader != 0;
         if (hasLeader && !await HasLostMemberAsync())
         {
-            (_missingSince, _leaderSearch, _received) = (null, null, []);
+            _missingSince = null;
+            _leaderSearch = null;
+            _received = [];
             return;
         }
 
@@ -81,7 +83,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         {
             if (!hasLeader)
             {
-                _leaderSearch ??= new GrowingDelay(mailbox.Time, MinLeaderSearchInterval, MaxLeaderSearchInterval);
+                _leaderSearch ??= new ExponentialBackoff(mailbox.Time, MinLeaderSearchInterval, MaxLeaderSearchInterval);
             }
 
             _nextSearch = now + (hasLeader ? MemberSearchInterval : _leaderSearch!.Next());

@@ -37,7 +37,11 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     )
     {
         _quorum = new QuorumMonitor(consensus, writer, mailbox.Time, logger);
-        (_statuses, _consensus, _writer, _leaders, _mailbox) = (statuses, consensus, writer, leaders, mailbox);
+        _statuses = statuses;
+        _consensus = consensus;
+        _writer = writer;
+        _leaders = leaders;
+        _mailbox = mailbox;
     }
 
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
@@ -104,8 +108,11 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         bool isReachable =
             member.RaftId == _consensus.RaftId
             || (status is null ? !_quorum.IsUnreachable(member.RaftId) : MembershipRules.IsActive(status, member.RaftId));
-        return !isReachable ? Reachability.Unreachable
-            : isLearner ? Reachability.Unknown
-            : Reachability.Reachable;
+        if (!isReachable)
+        {
+            return Reachability.Unreachable;
+        }
+
+        return isLearner ? Reachability.Unknown : Reachability.Reachable;
     }
 }

@@ -43,7 +43,9 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
                 ConsensusLog.QuorumBack(logger, GoDuration.Format(withoutLeader));
             }
 
-            (_since, _advice, _unreachable) = (null, "", []);
+            _since = null;
+            _advice = "";
+            _unreachable = [];
             return;
         }
 

@@ -31,7 +31,8 @@ internal sealed class ManagerCandidates
     /// <param name="isPaused">Checks whether the node with an id must not be promoted now.</param>
     public ManagerCandidates(IStoreReader view, Func<string, bool> isPaused)
     {
-        (View, _isPaused) = (view, isPaused);
+        View = view;
+        _isPaused = isPaused;
         foreach (Node node in view.All<Node>())
         {
             UpdateMachine(null, node);
@@ -131,7 +132,8 @@ internal sealed class ManagerCandidates
 
     private void UpdateMachine(Node? old, Node? node)
     {
-        (string former, string machine) = (ManagerSite.GetMachine(old), ManagerSite.GetMachine(node));
+        string former = ManagerSite.GetMachine(old);
+        string machine = ManagerSite.GetMachine(node);
         if (former != machine && _machines.TryGetValue(former, out List<string>? left) && left.Remove(old!.Id) && left.Count == 0)
         {
             _machines.Remove(former);

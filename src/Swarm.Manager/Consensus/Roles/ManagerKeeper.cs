@@ -35,7 +35,9 @@ internal sealed class ManagerKeeper : IStartable
         ILogger logger
     )
     {
-        (_statuses, _issuer, _logger) = (statuses, issuer, logger);
+        _statuses = statuses;
+        _issuer = issuer;
+        _logger = logger;
         _core = new ManagerKeeperCore(wanted, nodeId) { ReplacementDelay = replacementDelay };
         _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
     }

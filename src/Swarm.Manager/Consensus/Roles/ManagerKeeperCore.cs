@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Store;
@@ -71,13 +72,17 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
-        (_candidates, _reportsFrom) = (new ManagerCandidates(view, _pauses.IsSet), now + ReportDelay);
+        _candidates = new ManagerCandidates(view, _pauses.IsSet);
+        _reportsFrom = now + ReportDelay;
         Check(now);
     }
 
     public void StopLeading()
     {
-        (_candidates, _inFlight, NextTimer, _reportedCount) = (null, null, null, 0);
+        _candidates = null;
+        _inFlight = null;
+        NextTimer = null;
+        _reportedCount = 0;
         RestartDelays();
     }
 
@@ -130,7 +135,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         {
             int failures = Math.Min(_failedPromotions.GetValueOrDefault(change.Node.Id) + 1, MaxDoublings);
             _failedPromotions[change.Node.Id] = failures;
-            _pauses.Set(change.Node.Id, now + (DemotionPause * (1 << failures)));
+            _pauses.Set(change.Node.Id, now + ExponentialBackoff.GetDelay(DemotionPause, TimeSpan.MaxValue, failures + 1));
         }
     }
 

@@ -68,7 +68,8 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
             return;
         }
 
-        (_isChecking, _checked) = (true, now);
+        _isChecking = true;
+        _checked = now;
         bool led = peer.Transport.Node.Leader == peer.Peer.Id;
         bool? healthy = await IsHealthyAsync();
         _isChecking = false;

@@ -190,7 +190,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
     private void SetKind(RaftPeerKind kind)
     {
-        (_kind, _wasKnown) = (kind, true);
+        _kind = kind;
+        _wasKnown = true;
         if (kind == RaftPeerKind.Native)
         {
             _owner.Node.ReportHealthy(Peer.Id, healthy: false);
@@ -228,7 +229,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     }
 
     private static PeerQueue CreateQueue(RaftTransport owner) =>
-        new(new GrowingDelay(owner.Mailbox.Time, RaftTransportLimits.RetryDelay, RaftTransportLimits.MaxRetryDelay));
+        new(new ExponentialBackoff(owner.Mailbox.Time, RaftTransportLimits.RetryDelay, RaftTransportLimits.MaxRetryDelay));
 
     /// <summary>
     /// Checks whether the member is healthy after a pre-vote. A very old member ignores pre-votes without an error. The only sign is that

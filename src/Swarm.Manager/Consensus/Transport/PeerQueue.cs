@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// number is limited. Thread-safe.
 /// </summary>
 /// <param name="retry">The delay after messages of this queue could not be sent. Used only in the mailbox of the transport.</param>
-internal sealed class PeerQueue(GrowingDelay retry)
+internal sealed class PeerQueue(ExponentialBackoff retry)
 {
     // The approximate size of the other fields.
     private const int MessageOverhead = 64;
@@ -17,7 +17,7 @@ internal sealed class PeerQueue(GrowingDelay retry)
     private readonly Queue<RaftMessage> _messages = new();
     private TaskCompletionSource? _waiter;
 
-    internal GrowingDelay Retry => retry;
+    internal ExponentialBackoff Retry => retry;
 
     /// <summary>Adds a message. Returns false if the queue is full, and the message is dropped.</summary>
     internal bool TryAdd(in RaftMessage message)
@@ -31,7 +31,8 @@ internal sealed class PeerQueue(GrowingDelay retry)
             }
 
             _messages.Enqueue(message);
-            (waiter, _waiter) = (_waiter, null);
+            waiter = _waiter;
+            _waiter = null;
         }
 
         waiter?.TrySetResult();
@@ -44,7 +45,8 @@ internal sealed class PeerQueue(GrowingDelay retry)
         TaskCompletionSource? waiter;
         lock (_gate)
         {
-            (waiter, _waiter) = (_waiter, null);
+            waiter = _waiter;
+            _waiter = null;
         }
 
         waiter?.TrySetResult();

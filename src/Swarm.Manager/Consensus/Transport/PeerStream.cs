@@ -11,8 +11,11 @@ internal sealed class PeerStream
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Exception? _error;
 
-    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue) =>
-        (_call, _queue) = (call, queue);
+    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue)
+    {
+        _call = call;
+        _queue = queue;
+    }
 
     /// <summary>Sends messages until there are new certificates.</summary>
     /// <exception cref="RpcException">The stream broke.</exception>

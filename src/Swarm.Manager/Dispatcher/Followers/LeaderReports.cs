@@ -79,14 +79,16 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
         }
 
         // The leader can fail just before the next report.
-        (_awaitedIndex, _deadline) = (leaderIndex, now + heartbeats.ReportPeriod + heartbeats.Period);
+        _awaitedIndex = leaderIndex;
+        _deadline = now + heartbeats.ReportPeriod + heartbeats.Period;
         return true;
     }
 
     /// <summary>The link has ended. This manager continues to wait for a leader.</summary>
     public void OnClosed()
     {
-        (_isOpen, _nextReport) = (false, null);
+        _isOpen = false;
+        _nextReport = null;
         _changed.Clear();
         _isQueued.Clear();
     }

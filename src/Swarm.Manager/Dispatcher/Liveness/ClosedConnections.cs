@@ -70,5 +70,9 @@ internal sealed class ClosedConnections
         return ended;
     }
 
-    private void Wait(int steps, DateTimeOffset now) => (_stepsLeft, NextTimer) = (steps, _missing.Count > 0 ? now + Step : null);
+    private void Wait(int steps, DateTimeOffset now)
+    {
+        _stepsLeft = steps;
+        NextTimer = _missing.Count > 0 ? now + Step : null;
+    }
 }

@@ -43,7 +43,8 @@ internal sealed class NodeDirectory
         DateTimeOffset now
     )
     {
-        (_outputs, _heartbeats) = (outputs, heartbeats);
+        _outputs = outputs;
+        _heartbeats = heartbeats;
         _liveness = new NodeLiveness(options, managerNodeId, heartbeats, outputs);
         _statuses = new NodeStatusWrites(options, outputs);
         _links.Add(OwnLink, new Link(managerNodeId));
@@ -184,7 +185,9 @@ internal sealed class NodeDirectory
     {
         // The reports of two managers can arrive in any order. If the wrong manager gets the node, the other manager closes its stream. The
         // node then connects again, and so corrects the error. Until then, the node does not count as lost.
-        (string nodeId, NodeStatus status, bool isConnected) = (change.NodeId, change.Status, change.Phase == Phase.Connected);
+        string nodeId = change.NodeId;
+        NodeStatus status = change.Status;
+        bool isConnected = change.Phase == Phase.Connected;
         Served? before = _nodes.GetValueOrDefault(nodeId);
         if (before?.Link != link && !(change.IsNew && (isConnected || before is not { IsConnected: true })))
         {

@@ -53,7 +53,8 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
         {
             _absent.Set(node.Id, now + (heartbeats.Period * options.NewLeaderGraceMultiplier));
             _expected.Add(node.Id);
-            (_watched, _leadingSince) = (_watched + 1, now);
+            _watched = _watched + 1;
+            _leadingSince = now;
         }
     }
 

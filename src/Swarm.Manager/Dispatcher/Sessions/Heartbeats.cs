@@ -40,10 +40,15 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     public void SetPeriod(Cluster? cluster, int nodes)
     {
         TimeSpan period = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
-        period =
-            period <= TimeSpan.Zero ? SwarmDefaults.HeartbeatPeriod
-            : period < MaxPeriod ? period
-            : MaxPeriod;
+        if (period <= TimeSpan.Zero)
+        {
+            period = SwarmDefaults.HeartbeatPeriod;
+        }
+        else if (period > MaxPeriod)
+        {
+            period = MaxPeriod;
+        }
+
         Period = period * Math.Max(1, (double)nodes / NodesForOnePeriod);
         _hasGroups = nodes >= NodesForGroups;
     }

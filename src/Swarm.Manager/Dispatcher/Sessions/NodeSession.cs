@@ -43,10 +43,18 @@ internal sealed class NodeSession(string nodeId)
     public bool MayHaveEnded { get; set; }
 
     /// <summary>The message for what the node has announced. Null if it has announced nothing.</summary>
-    public string? Announcement =>
-        IsLeaving ? NodeShutdown.Message
-        : IsRestarting ? NodeShutdown.RestartMessage
-        : null;
+    public string? Announcement
+    {
+        get
+        {
+            if (IsLeaving)
+            {
+                return NodeShutdown.Message;
+            }
+
+            return IsRestarting ? NodeShutdown.RestartMessage : null;
+        }
+    }
 
     /// <summary>True if the node announced its shutdown in this session.</summary>
     public bool IsLeaving { get; set; }
@@ -80,11 +88,24 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>Describes the current state for the leader, and marks it as reported.</summary>
     public ServedNodeChange TakeChange()
     {
-        Phase phase =
-            IsConnected ? Phase.Connected
-            : Id.Length == 0 ? Phase.Silent
-            : MayHaveEnded ? Phase.Broken
-            : Phase.Closed;
+        Phase phase;
+        if (IsConnected)
+        {
+            phase = Phase.Connected;
+        }
+        else if (Id.Length == 0)
+        {
+            phase = Phase.Silent;
+        }
+        else if (MayHaveEnded)
+        {
+            phase = Phase.Broken;
+        }
+        else
+        {
+            phase = Phase.Closed;
+        }
+
         (State state, string message) = phase switch
         {
             Phase.Connected => Announcement is { } announced ? (State.Disconnected, announced) : (State.Ready, Problem),
@@ -110,7 +131,11 @@ internal sealed class NodeSession(string nodeId)
     }
 
     /// <summary>Sets the time until the next heartbeat, after a heartbeat or a new stream.</summary>
-    public void ExpectHeartbeat(TimeSpan period, DateTimeOffset now) => (_wasLate, _heartbeatDue) = (IsHeartbeatOverdue(now), now + period);
+    public void ExpectHeartbeat(TimeSpan period, DateTimeOffset now)
+    {
+        _wasLate = IsHeartbeatOverdue(now);
+        _heartbeatDue = now + period;
+    }
 
     /// <summary>Checks whether the last heartbeat was late, or the next heartbeat is late.</summary>
     public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || IsHeartbeatOverdue(now);

@@ -68,12 +68,14 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             && node.Status?.State != NodeStatus.Types.State.Down
         )
         {
-            (session.Id, session.IsLeaving) = (sessionId, false);
+            session.Id = sessionId;
+            session.IsLeaving = false;
         }
 
         if (sessionId == session.Id && !session.IsLeaving && node.IsLeaving())
         {
-            (session.IsLeaving, session.MustAnnounceUntil) = (true, now + AnnouncementTimeout);
+            session.IsLeaving = true;
+            session.MustAnnounceUntil = now + AnnouncementTimeout;
         }
 
         isNew = sessionId.Length == 0 || sessionId != session.Id;
@@ -83,7 +85,9 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
 
         CloseStream(session, ReactorErrors.MustDisconnect());
-        (session.IsRestarting, session.IsReported, session.MayHaveEnded) = (false, false, false);
+        session.IsRestarting = false;
+        session.IsReported = false;
+        session.MayHaveEnded = false;
         session.Stream = stream;
         session.Sending = SessionSending.Idle;
         session.ExpectHeartbeat(TimeSpan.Zero, now);
@@ -121,7 +125,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         NodeSession session = GetOrAdd(nodeId);
         CloseStream(session, ReactorErrors.MustDisconnect());
-        (session.Id, session.Description) = ("", null);
+        session.Id = "";
+        session.Description = null;
         return session;
     }
 

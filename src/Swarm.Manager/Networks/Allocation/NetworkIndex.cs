@@ -165,7 +165,8 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
 
         if (entry.Subnets.Count + entry.VxlanIds.Count > 0)
         {
-            (entry.Subnets, entry.VxlanIds) = ([], []);
+            entry.Subnets = [];
+            entry.VxlanIds = [];
             waiting.Signal(AnyNetwork);
         }
     }

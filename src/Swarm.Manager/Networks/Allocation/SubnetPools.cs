@@ -48,8 +48,10 @@ internal sealed class SubnetPools
             return false;
         }
 
-        (Length, _pools) = (length, sorted);
-        (_total, _used) = (UInt128.Zero, UInt128.Zero);
+        Length = length;
+        _pools = sorted;
+        _total = UInt128.Zero;
+        _used = UInt128.Zero;
         foreach (AddressRange pool in _pools)
         {
             _total += Size(pool);
@@ -107,11 +109,20 @@ internal sealed class SubnetPools
     private static UInt128 Size(AddressRange range) => UInt128.One << range.HostBits;
 
     // Two ranges are either separate, or one of them contains the other.
-    private static UInt128 Overlap(AddressRange pool, AddressRange range) =>
-        range.IsIPv6 ? UInt128.Zero
-        : pool.Contains(false, range.First) ? UInt128.Min(Size(range), Size(pool))
-        : range.Contains(false, pool.First) ? Size(pool)
-        : UInt128.Zero;
+    private static UInt128 Overlap(AddressRange pool, AddressRange range)
+    {
+        if (range.IsIPv6)
+        {
+            return UInt128.Zero;
+        }
+
+        if (pool.Contains(false, range.First))
+        {
+            return UInt128.Min(Size(range), Size(pool));
+        }
+
+        return range.Contains(false, pool.First) ? Size(pool) : UInt128.Zero;
+    }
 
     private UInt128 SizeInPools(AddressRange range)
     {

@@ -357,7 +357,8 @@ internal sealed class TaskAllocator : IController
             }
         }
 
-        (next, queue) = (default, null);
+        next = default;
+        queue = null;
         return false;
     }
 

@@ -59,10 +59,20 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
     }
 
     // All tasks of a service share its endpoint. A task with an older spec keeps this spec, so that an update replaces the task.
-    private static Endpoint? GetEndpoint(ClusterTask task, Service? service) =>
-        service?.Endpoint is not { } endpoint ? task.Endpoint
-        : ReferenceEquals(endpoint.Spec, task.Endpoint?.Spec) || Equals(endpoint.Spec, task.Endpoint?.Spec) ? endpoint
-        : endpoint.WithSpec(task.Endpoint?.Spec);
+    private static Endpoint? GetEndpoint(ClusterTask task, Service? service)
+    {
+        if (service?.Endpoint is not { } endpoint)
+        {
+            return task.Endpoint;
+        }
+
+        if (ReferenceEquals(endpoint.Spec, task.Endpoint?.Spec) || Equals(endpoint.Spec, task.Endpoint?.Spec))
+        {
+            return endpoint;
+        }
+
+        return endpoint.WithSpec(task.Endpoint?.Spec);
+    }
 
     private static AllocationStep Complete(ClusterTask task, Endpoint? endpoint, List<NetworkAttachment> attachments) => new(task, tx =>
         {

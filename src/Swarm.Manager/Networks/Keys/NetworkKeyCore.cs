@@ -34,7 +34,9 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
 
     public void StopLeading()
     {
-        (_isLeader, _isWriting, _due) = (false, false, null);
+        _isLeader = false;
+        _isWriting = false;
+        _due = null;
         Outputs.Clear();
     }
 
@@ -55,7 +57,8 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
     {
         if (_isWriting)
         {
-            (_isWriting, _due) = (false, now + (isWritten ? interval : retryDelay));
+            _isWriting = false;
+            _due = now + (isWritten ? interval : retryDelay);
         }
     }
 

@@ -29,10 +29,19 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         var tasks = new SlotTasks(state.TasksByService(job.Id).Where(t => t.GetRun() == run));
         if ((isCurrent && !progress.HasSucceeded) || !Array.Exists(tasks.All, static t => t.ObservedState() == TaskState.Complete))
         {
-            error =
-                !isCurrent ? "a later run has stopped it"
-                : tasks.Newest?.Status?.Err is { Length: > 0 } reported ? reported
-                : "its task was stopped, or its node was lost";
+            if (!isCurrent)
+            {
+                error = "a later run has stopped it";
+            }
+            else if (tasks.Newest?.Status?.Err is { Length: > 0 } reported)
+            {
+                error = reported;
+            }
+            else
+            {
+                error = "its task was stopped, or its node was lost";
+            }
+
             error = error.Length > MaxErrorLength ? error[..MaxErrorLength] : error;
         }
 

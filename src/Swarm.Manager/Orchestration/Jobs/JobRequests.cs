@@ -127,7 +127,8 @@ internal static class JobRequests
         return tx =>
         {
             Service started = job.WithJobStatus(JobRuns.StartNext(job, tx.Now));
-            (waiting.State, waiting.Run) = (State.Started, started.GetRun());
+            waiting.State = State.Started;
+            waiting.Run = started.GetRun();
             tx.Update(started);
             Write(tx, resource.Annotations.Name, waiting);
         };

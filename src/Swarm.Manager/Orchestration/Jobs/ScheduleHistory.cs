@@ -76,12 +76,23 @@ internal sealed class ScheduleHistory(ScheduleStatus status, JobSchedule schedul
     }
 
     /// <summary>Gets the entry that shows that the job does not do its work. Null if the last run has succeeded.</summary>
-    public PlannedRun? FindProblem() =>
-        Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped ? skipped
-        : status.History.LastOrDefault(static e => e.Outcome is Outcome.Ran or Outcome.Failed or Outcome.Missed)
-            is { Outcome: not Outcome.Ran } bad
-            ? bad
-        : null;
+    public PlannedRun? FindProblem()
+    {
+        if (Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped)
+        {
+            return skipped;
+        }
+
+        if (
+            status.History.LastOrDefault(static e => e.Outcome is Outcome.Ran or Outcome.Failed or Outcome.Missed) is
+            { Outcome: not Outcome.Ran } bad
+        )
+        {
+            return bad;
+        }
+
+        return null;
+    }
 
     private bool FollowsHandled(DateTimeOffset time) =>
         status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;

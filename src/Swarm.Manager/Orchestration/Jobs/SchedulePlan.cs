@@ -23,7 +23,9 @@ internal sealed class SchedulePlan
     /// <summary>Decides the next step.</summary>
     public SchedulePlan(Service job, ScheduleStatus stored, IStoreReader head, DateTimeOffset now)
     {
-        (_job, _head, _now) = (job, head, now);
+        _job = job;
+        _head = head;
+        _now = now;
         Status = stored.Clone();
         if (ReadSchedule(out string? problem) is { } schedule)
         {
@@ -64,7 +66,8 @@ internal sealed class SchedulePlan
         }
 
         problem = $"the leader starts no runs, because {problem}";
-        (Status.Next, Status.Rule) = (null, "");
+        Status.Next = null;
+        Status.Rule = "";
         return null;
     }
 
@@ -110,10 +113,20 @@ internal sealed class SchedulePlan
     private DateTimeOffset? HandleDueTimes(JobSchedule schedule, ScheduleHistory history, DateTimeOffset first)
     {
         bool runs = !JobProgress.Of(_job, _head).HasEnded;
-        DateTimeOffset busyUntil =
-            schedule.Overlap == JobOverlap.Replace ? DateTimeOffset.MinValue
-            : runs ? _now
-            : GetEndOfRun();
+        DateTimeOffset busyUntil;
+        if (schedule.Overlap == JobOverlap.Replace)
+        {
+            busyUntil = DateTimeOffset.MinValue;
+        }
+        else if (runs)
+        {
+            busyUntil = _now;
+        }
+        else
+        {
+            busyUntil = GetEndOfRun();
+        }
+
         DateTimeOffset tooLate = _now - schedule.Deadline;
         DateTimeOffset? next = first;
         for (int count = 1; next is { } planned && planned <= _now; count++)
@@ -171,7 +184,8 @@ internal sealed class SchedulePlan
     {
         if (history.Running is { } replaced)
         {
-            (replaced.Outcome, replaced.Reason) = (Outcome.Failed, "a later run has stopped it");
+            replaced.Outcome = Outcome.Failed;
+            replaced.Reason = "a later run has stopped it";
         }
 
         history.Add(planned, Outcome.Running).Run = JobRuns.StartNext(_job, _now.ToTimestamp()).JobIteration.Index;

@@ -77,7 +77,9 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         StartDelays(_arrived, context, hasMoved: false);
         if (_services.Count == 0)
         {
-            (_hasChanged, _firstChange, _due) = (false, null, null);
+            _hasChanged = false;
+            _firstChange = null;
+            _due = null;
             return true;
         }
 
@@ -85,12 +87,14 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         {
             DateTimeOffset limit = (_firstChange ??= now).After(MaxWait),
                 quiet = now.After(MoveDelays.First);
-            (_hasChanged, _due) = (false, quiet < limit ? quiet : limit);
+            _hasChanged = false;
+            _due = quiet < limit ? quiet : limit;
         }
 
         if (_due <= now)
         {
-            (_firstChange, _due) = (null, _delays.GetNextEnd(now));
+            _firstChange = null;
+            _due = _delays.GetNextEnd(now);
             if (Plan(context) is { Count: > 0 } moves && !context.TryUpdate(tx => RebalanceRequests.Start(tx, moves, MaxParallel)))
             {
                 _due = now;

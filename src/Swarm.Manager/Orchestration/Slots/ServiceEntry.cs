@@ -53,7 +53,10 @@ internal sealed class ServiceEntry(Service service)
             return false;
         }
 
-        (_spec, _version, _updateStarted, _jobStatus) = (now.Spec, now.SpecVersion, now.UpdateStatus?.StartedAt, now.JobStatus);
+        _spec = now.Spec;
+        _version = now.SpecVersion;
+        _updateStarted = now.UpdateStatus?.StartedAt;
+        _jobStatus = now.JobStatus;
         _isBuilt = true;
         Update = new UpdateProgress();
         _firstFree = 1;

@@ -140,7 +140,8 @@ internal static class SlotPlanner
             int rank = Rank(task);
             if (rank > bestRank)
             {
-                (best, bestRank) = (task, rank);
+                best = task;
+                bestRank = rank;
             }
         }
 

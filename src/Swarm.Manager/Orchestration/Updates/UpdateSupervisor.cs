@@ -55,7 +55,8 @@ internal sealed class UpdateSupervisor(
     /// <summary>Decides the next step of an update. All marked slots of the service must be checked before.</summary>
     public Step Next(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
     {
-        (Service service, UpdateProgress progress) = (entry.Service, entry.Update);
+        Service service = entry.Service;
+        UpdateProgress progress = entry.Update;
         if (!UpdateRules.IsActive(service))
         {
             return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service)
@@ -104,7 +105,8 @@ internal sealed class UpdateSupervisor(
     // Replaces the first slot whose new task can get a node. The other slots keep their running tasks.
     private Step ReplaceNext(ServiceEntry entry, UpdateRules rules, IStoreReader head, DateTimeOffset now)
     {
-        (Service service, UpdateProgress progress) = (entry.Service, entry.Update);
+        Service service = entry.Service;
+        UpdateProgress progress = entry.Update;
         if (progress.AllWaitUntil > now)
         {
             return new Step(Write: null, progress.AllWaitUntil);

@@ -57,7 +57,8 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
                 try
                 {
                     DnsServer server = GetOrStart(OverlayPlan.SandboxOf(desired.Owner, network), address, open);
-                    (server.Zone, server.ClientZones) = (network.HasNames ? new DnsZone([names.GetNames(network)]) : DnsZone.Empty, zones);
+                    server.Zone = network.HasNames ? new DnsZone([names.GetNames(network)]) : DnsZone.Empty;
+                    server.ClientZones = zones;
                     server.Upstreams = desired.DnsServers ?? options.Upstreams;
                 }
                 catch (Exception e) when (e is IOException or SocketException)

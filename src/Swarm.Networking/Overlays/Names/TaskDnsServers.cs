@@ -131,7 +131,8 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
             if (known.Namespace.IsSame(ns))
             {
                 ns.Dispose();
-                (known.Server.Zone, known.Server.Upstreams) = (zone, upstreams);
+                known.Server.Zone = zone;
+                known.Server.Upstreams = upstreams;
                 return;
             }
 

@@ -65,10 +65,20 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
         };
         using IpsecClient? ipsec = networks.Length > 0 ? host.Run(static () => new IpsecClient()) : Open();
         _isCleared = networks.Length == 0;
-        int steps =
-            ipsec is null ? 0
-            : _isCleared ? encryption.Clear(ipsec)
-            : encryption.Apply(ipsec);
+        int steps;
+        if (ipsec is null)
+        {
+            steps = 0;
+        }
+        else if (_isCleared)
+        {
+            steps = encryption.Clear(ipsec);
+        }
+        else
+        {
+            steps = encryption.Apply(ipsec);
+        }
+
         if (steps > 0)
         {
             changes.Add($"host: {steps} changes of IPsec associations and policies");

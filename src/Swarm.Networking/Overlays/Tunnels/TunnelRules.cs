@@ -28,10 +28,20 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
     public bool Apply(HostNetworks desired, bool isRead)
     {
         var filter = new TunnelFilter(desired);
-        string text =
-            desired.Networks.Count == 0 ? ""
-            : _hasNftables ? filter.ToScript()
-            : string.Join('\n', filter.ToChains().SelectMany(static c => c.Rules));
+        string text;
+        if (desired.Networks.Count == 0)
+        {
+            text = "";
+        }
+        else if (_hasNftables)
+        {
+            text = filter.ToScript();
+        }
+        else
+        {
+            text = string.Join('\n', filter.ToChains().SelectMany(static c => c.Rules));
+        }
+
         if (text == _desired && (!isRead || IsUnchanged(filter)))
         {
             return false;
@@ -49,7 +59,8 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             catch (FirewallException) when (_hasNftables && iptables is not null && _applied.Length == 0)
             {
                 // Before version 1.0.1, nftables does not support such a set. If nftables has already worked, the next call tries again.
-                (_hasNftables, _desired) = (false, null);
+                _hasNftables = false;
+                _desired = null;
                 return Apply(desired, isRead);
             }
         }
@@ -58,7 +69,8 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             Remove(filter);
         }
 
-        (_generation, _applied) = (ReadGeneration(), Read(filter));
+        _generation = ReadGeneration();
+        _applied = Read(filter);
         _desired = text;
         RemoveObsolete(filter);
         return !isFirst || _applied != before;
@@ -123,10 +135,15 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         return generation.Read();
     }
 
-    private string Read(TunnelFilter filter) =>
-        _hasNftables ? _nft.Read(filter.Table) ?? ""
-        : iptables is null ? ""
-        : Iptables(filter).GetState();
+    private string Read(TunnelFilter filter)
+    {
+        if (_hasNftables)
+        {
+            return _nft.Read(filter.Table) ?? "";
+        }
+
+        return iptables is null ? "" : Iptables(filter).GetState();
+    }
 
     private IptablesClient Iptables(TunnelFilter filter) =>
         new(

@@ -10,8 +10,12 @@ public sealed class RaftIncomingSnapshot : IDisposable
     private readonly RaftMessage _message;
     private readonly IRaftSnapshotWriter? _writer;
 
-    internal RaftIncomingSnapshot(RaftNode node, in RaftMessage message, IRaftSnapshotWriter? writer) =>
-        (_node, _message, _writer) = (node, message, writer);
+    internal RaftIncomingSnapshot(RaftNode node, in RaftMessage message, IRaftSnapshotWriter? writer)
+    {
+        _node = node;
+        _message = message;
+        _writer = writer;
+    }
 
     /// <summary>Writes the next chunk of the content.</summary>
     /// <param name="chunk">The received data.</param>

@@ -63,7 +63,11 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
     }
 
     /// <summary>Counts again from a snapshot that the program has read or created.</summary>
-    internal void CountFrom(ulong index) => (_lastIndex, _bytesSinceLast) = (index, 0);
+    internal void CountFrom(ulong index)
+    {
+        _lastIndex = index;
+        _bytesSinceLast = 0;
+    }
 
     private void TakeIfDue()
     {
@@ -78,7 +82,8 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
 
     private void Take(SnapshotMetadata snapshot)
     {
-        (_isInProgress, _isRequired) = (true, false);
+        _isInProgress = true;
+        _isRequired = false;
         CountFrom(snapshot.Index);
         machine.Snapshot(source => node.WorkQueues.Snapshots.Post(() => Write(snapshot, source)));
     }

@@ -54,8 +54,11 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         Use(keyId);
     }
 
-    internal AesGcmLogCipher(IRandomBytes? random, ulong maxTexts) =>
-        (_random, _maxTexts) = (random ?? SystemRandomBytes.Instance, maxTexts);
+    internal AesGcmLogCipher(IRandomBytes? random, ulong maxTexts)
+    {
+        _random = random ?? SystemRandomBytes.Instance;
+        _maxTexts = maxTexts;
+    }
 
     /// <summary>Gets the size of the salt, the counter and the tag together: 40 bytes.</summary>
     public int Overhead => SaltBytes + NumberBytes + TagBytes;
@@ -188,7 +191,8 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
                 key.Dispose();
             }
 
-            (_keys, _encrypting) = ([], null);
+            _keys = [];
+            _encrypting = null;
         }
     }
 }

@@ -21,7 +21,10 @@ internal sealed class LogDataKey : IDisposable
 
     internal LogDataKey(uint id, ReadOnlySpan<byte> material, IRandomBytes random, ulong maxTexts)
     {
-        (Id, _material, _random, _maxTexts) = (id, material.ToArray(), random, maxTexts);
+        Id = id;
+        _material = material.ToArray();
+        _random = random;
+        _maxTexts = maxTexts;
     }
 
     internal uint Id { get; }

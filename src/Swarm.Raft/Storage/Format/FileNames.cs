@@ -38,7 +38,8 @@ internal static class FileNames
 
     internal static bool IsSnapshot(string name, out ulong index, out ulong term)
     {
-        (index, term) = (0, 0);
+        index = 0;
+        term = 0;
         return name.Length == Digits + 1 + Digits + SnapshotSuffix.Length
             && name[Digits] == '-'
             && name.EndsWith(SnapshotSuffix, StringComparison.Ordinal)

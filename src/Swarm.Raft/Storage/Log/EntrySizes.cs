@@ -27,7 +27,8 @@ internal sealed class EntrySizes
             ulong first = entries[0].Index;
             if (first < _first || first > _first + (ulong)_count)
             {
-                (_first, _count) = (first, 0);
+                _first = first;
+                _count = 0;
             }
 
             _count = (int)(first - _first);
@@ -68,7 +69,9 @@ internal sealed class EntrySizes
         {
             if (_countedFrom != behind + 1 || to < _countedTo)
             {
-                (_countedFrom, _countedTo, _counted) = (behind + 1, behind, 0);
+                _countedFrom = behind + 1;
+                _countedTo = behind;
+                _counted = 0;
             }
 
             for (; _countedTo < to; _countedTo++)

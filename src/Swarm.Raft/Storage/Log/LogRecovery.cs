@@ -118,9 +118,13 @@ internal sealed class LogRecovery
         var info = new SegmentInfo(number, path, preamble.LastIndex) { Length = reader.Length };
         info.AddKey(header.KeyId);
         Segments.Add(info);
-        (ProvenDurable, IsClosed) = (reader.Position, false);
+        ProvenDurable = reader.Position;
+        IsClosed = false;
         ReadRecords(reader, info);
-        (End, Chain, Seed, FileLength) = (reader.Position, reader.Chain, reader.Seed, reader.Length);
+        End = reader.Position;
+        Chain = reader.Chain;
+        Seed = reader.Seed;
+        FileLength = reader.Length;
         if (last)
         {
             if (reader.FindLaterDurableRecord(End) is { } witness)

@@ -33,8 +33,11 @@ internal sealed class LogReplay
     {
         if (_identity is null)
         {
-            (_identity, HardState, Mark) = (preamble.Identity, preamble.HardState, preamble.Mark);
-            (BaseIndex, BaseTerm) = (preamble.LastIndex, preamble.LastTerm);
+            _identity = preamble.Identity;
+            HardState = preamble.HardState;
+            Mark = preamble.Mark;
+            BaseIndex = preamble.LastIndex;
+            BaseTerm = preamble.LastTerm;
         }
         else if (
             preamble.Identity != _identity
@@ -78,7 +81,8 @@ internal sealed class LogReplay
         if (mark.Replaces)
         {
             _entries.Clear();
-            (BaseIndex, BaseTerm) = (mark.Index, mark.Term);
+            BaseIndex = mark.Index;
+            BaseTerm = mark.Term;
         }
         else if (mark.Index > LastIndex)
         {
@@ -89,10 +93,20 @@ internal sealed class LogReplay
     }
 
     /// <summary>Gets the term of an entry; 0 if it is unknown.</summary>
-    internal ulong TermOf(ulong index) =>
-        index == BaseIndex ? BaseTerm
-        : index > BaseIndex && index <= LastIndex ? _entries[(int)(index - BaseIndex - 1)].Term
-        : 0;
+    internal ulong TermOf(ulong index)
+    {
+        if (index == BaseIndex)
+        {
+            return BaseTerm;
+        }
+
+        if (index > BaseIndex && index <= LastIndex)
+        {
+            return _entries[(int)(index - BaseIndex - 1)].Term;
+        }
+
+        return 0;
+    }
 
     private void Put(string file, long offset)
     {
@@ -106,7 +120,8 @@ internal sealed class LogReplay
         {
             // A snapshot contains the entries before this one, so their segments were deleted. This batch replaces some of those entries.
             _entries.Clear();
-            (BaseIndex, BaseTerm) = (first - 1, 0);
+            BaseIndex = first - 1;
+            BaseTerm = 0;
         }
         else
         {

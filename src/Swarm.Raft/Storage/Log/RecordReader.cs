@@ -127,7 +127,8 @@ internal sealed class RecordReader : IDisposable
     /// <summary>Returns the size of the data from a position to the last record, and counts its entries.</summary>
     internal (long Bytes, int Entries) MeasureTail(long from)
     {
-        (long end, int entries) = (from, 0);
+        long end = from;
+        int entries = 0;
         for (long at = from; at < Length; at = SkipZeros(end))
         {
             // The first record is damaged, but its header may be complete. Encrypted records do not show their number of entries.
@@ -219,7 +220,8 @@ internal sealed class FileWindow(IBlockFile file, int bytes) : IDisposable
             _buffer = ArrayPool<byte>.Shared.Rent(desired);
         }
 
-        (_start, _count) = (offset, 0);
+        _start = offset;
+        _count = 0;
         _count = file.ReadAt(offset, _buffer.AsSpan(0, desired));
     }
 

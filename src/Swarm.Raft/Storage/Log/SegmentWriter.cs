@@ -25,7 +25,11 @@ internal sealed class SegmentWriter : IDisposable
     /// <param name="end">The end of the existing records.</param>
     internal SegmentWriter(IBlockFile file, RecordBuffer buffer, RecordEncryptor encryptor, SegmentInfo info, long recordsStart, long end)
     {
-        (_file, _buffer, _encryptor, Info, _recordsStart) = (file, buffer, encryptor, info, recordsStart);
+        _file = file;
+        _buffer = buffer;
+        _encryptor = encryptor;
+        Info = info;
+        _recordsStart = recordsStart;
         _length = file.Length;
         _written = end;
         Durable = end;

@@ -33,7 +33,10 @@ internal sealed class WriteAheadLog : IDisposable
     {
         LogReplay replay = found.Replay;
         Identity = replay.Identity;
-        (HardState, Mark, LastIndex, LastTerm) = (replay.HardState, replay.Mark, replay.LastIndex, replay.LastTerm);
+        HardState = replay.HardState;
+        Mark = replay.Mark;
+        LastIndex = replay.LastIndex;
+        LastTerm = replay.LastTerm;
         _segments.AddRange(found.Segments);
         _closedAt = found.IsClosed ? found.End : -1;
         _writer = Continue(found);
@@ -41,7 +44,9 @@ internal sealed class WriteAheadLog : IDisposable
 
     private WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher)
     {
-        (_files, _cipher, _directory) = (files, cipher, options.Directory);
+        _files = files;
+        _cipher = cipher;
+        _directory = options.Directory;
         _recordTarget = Math.Min(MaxRecordTarget, options.SegmentBytes / 4);
         _maxSegment = options.SegmentBytesWhenBusy;
         Preparer = new SegmentPreparer(files, _directory, options.SegmentBytes);
@@ -81,10 +86,20 @@ internal sealed class WriteAheadLog : IDisposable
                 count++;
             }
 
-            HardState? hard =
-                count == entries.Length ? hardState
-                : isFirst ? Uncommitted(hardState)
-                : null;
+            HardState? hard;
+            if (count == entries.Length)
+            {
+                hard = hardState;
+            }
+            else if (isFirst)
+            {
+                hard = Uncommitted(hardState);
+            }
+            else
+            {
+                hard = null;
+            }
+
             WriteBatch(entries[..count], hard, (int)body);
             entries = entries[count..];
             isFirst = false;
@@ -149,7 +164,8 @@ internal sealed class WriteAheadLog : IDisposable
         Mark = mark;
         if (mark.Replaces)
         {
-            (LastIndex, LastTerm) = (mark.Index, mark.Term);
+            LastIndex = mark.Index;
+            LastTerm = mark.Term;
         }
     }
 
@@ -205,7 +221,8 @@ internal sealed class WriteAheadLog : IDisposable
         _writer.End(size, RecordKind.Batch);
         if (!entries.IsEmpty)
         {
-            (LastIndex, LastTerm) = (entries[^1].Index, entries[^1].Term);
+            LastIndex = entries[^1].Index;
+            LastTerm = entries[^1].Term;
         }
 
         HardState = hardState ?? HardState;

@@ -13,7 +13,8 @@ internal sealed class SimulatedContents
 
     internal SimulatedContents(ReadOnlySpan<byte> contents)
     {
-        (_visible, _durable) = (contents.ToArray(), contents.ToArray());
+        _visible = contents.ToArray();
+        _durable = contents.ToArray();
         _length = _durableLength = contents.Length;
     }
 

@@ -62,7 +62,8 @@ public sealed class SimulatedDisk : IBlockFileSystem
     {
         lock (_lock)
         {
-            (_failAt, _failWith) = (call, errorNumber);
+            _failAt = call;
+            _failWith = errorNumber;
         }
     }
 

@@ -175,7 +175,8 @@ public sealed class SnapshotReadStream : Stream
             throw Corrupted($"its last record does not match its content of {_bytes} bytes in {_chunks} chunks");
         }
 
-        (_chunk, _ended) = (ArraySegment<byte>.Empty, true);
+        _chunk = ArraySegment<byte>.Empty;
+        _ended = true;
     }
 
     private LogCorruptedException Corrupted(string finding) => new(_records.Path, _records.Position, finding);

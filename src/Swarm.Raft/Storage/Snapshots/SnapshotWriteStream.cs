@@ -35,7 +35,10 @@ public sealed class SnapshotWriteStream : Stream
         SnapshotStore store
     )
     {
-        (_files, _temporary, _store, Metadata) = (files, temporary, store, metadata);
+        _files = files;
+        _temporary = temporary;
+        _store = store;
+        Metadata = metadata;
         int head = SnapshotHead.Size(metadata);
         _record = new byte[RecordHeader.Total(Math.Max(ChunkBytes, head) + cipher.Overhead)];
         _file = files.Create(_temporary);

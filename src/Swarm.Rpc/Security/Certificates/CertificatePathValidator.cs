@@ -94,9 +94,12 @@ internal static class CertificatePathValidator
     {
         DateTimeOffset from = certificate.NotBefore.ToUniversalTime();
         DateTimeOffset to = certificate.NotAfter.ToUniversalTime();
-        return now < from ? $"the certificate is not valid before {from:u}. Check the clocks."
-            : now > to ? $"the certificate expired at {to:u}"
-            : null;
+        if (now < from)
+        {
+            return $"the certificate is not valid before {from:u}. Check the clocks.";
+        }
+
+        return now > to ? $"the certificate expired at {to:u}" : null;
     }
 
     private static string? CheckCritical(X509Certificate2 certificate)

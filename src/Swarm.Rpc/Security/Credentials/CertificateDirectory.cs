@@ -80,10 +80,20 @@ public sealed class CertificateDirectory
         (certificate, key, root) = FinishInterruptedSave(certificate, key, root);
         if (certificate is null || key is null || root is null)
         {
-            string missing =
-                certificate is null ? CertificateFile
-                : key is null ? KeyFile
-                : RootFile;
+            string missing;
+            if (certificate is null)
+            {
+                missing = CertificateFile;
+            }
+            else if (key is null)
+            {
+                missing = KeyFile;
+            }
+            else
+            {
+                missing = RootFile;
+            }
+
             throw Damaged($"the file {missing} is missing");
         }
 

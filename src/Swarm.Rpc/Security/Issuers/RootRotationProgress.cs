@@ -39,10 +39,14 @@ public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnly
 
         CertificateAuthorityInfo authority = issuer.ReadAuthority(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
-            authority.IsIssuerOf(node) ? 0
-            : node.Status?.State == NodeStatus.Types.State.Ready ? 1
-            : 2
-        );
+        {
+            if (authority.IsIssuerOf(node))
+            {
+                return 0;
+            }
+
+            return node.Status?.State == NodeStatus.Types.State.Ready ? 1 : 2;
+        });
         return new RootRotationProgress([.. groups[0]], [.. groups[1]], [.. groups[2]]);
     }
 }

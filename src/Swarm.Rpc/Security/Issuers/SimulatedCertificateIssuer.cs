@@ -106,11 +106,24 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
-        string? problem =
-            !FindTrustedKeys(certificatePem, rootPem).Contains(fields[1]) ? "the certificate is not signed by a trusted root"
-            : now < Time(fields[5]) ? $"the certificate is not valid before {Time(fields[5]):u}. Check the clocks."
-            : now > Time(fields[6]) ? $"the certificate expired at {Time(fields[6]):u}"
-            : null;
+        string? problem;
+        if (!FindTrustedKeys(certificatePem, rootPem).Contains(fields[1]))
+        {
+            problem = "the certificate is not signed by a trusted root";
+        }
+        else if (now < Time(fields[5]))
+        {
+            problem = $"the certificate is not valid before {Time(fields[5]):u}. Check the clocks.";
+        }
+        else if (now > Time(fields[6]))
+        {
+            problem = $"the certificate expired at {Time(fields[6]):u}";
+        }
+        else
+        {
+            problem = null;
+        }
+
         if (problem is not null)
         {
             throw new SwarmException(SwarmErrorCode.Unauthenticated, $"the certificate is not trusted: {problem}");

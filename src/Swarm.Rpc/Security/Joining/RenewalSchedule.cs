@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 
@@ -40,10 +41,5 @@ public static class RenewalSchedule
     /// <summary>Calculates the delay after a failed renewal: 5 s, doubled after each failure, up to 1 h.</summary>
     /// <param name="failures">The number of failures in a row, at least 1.</param>
     /// <returns>The delay.</returns>
-    public static TimeSpan RetryAfter(int failures)
-    {
-        int doublings = Math.Clamp(failures - 1, 0, 20);
-        TimeSpan pause = RetryFirst * (1L << doublings);
-        return pause < RetryLast ? pause : RetryLast;
-    }
+    public static TimeSpan RetryAfter(int failures) => ExponentialBackoff.GetDelay(RetryFirst, RetryLast, failures);
 }

@@ -75,10 +75,20 @@ internal static class DependencyPlanner
             : throw new TaskControllerException($"{what}: its target '{name}' is not a valid file name or absolute path");
     }
 
-    private static uint Number(string text, string what) =>
-        text.Length == 0 ? 0
-        : uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) ? number
-        : throw new TaskControllerException($"{what}: '{text}' is not a valid user or group id");
+    private static uint Number(string text, string what)
+    {
+        if (text.Length == 0)
+        {
+            return 0;
+        }
+
+        if (uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out uint number))
+        {
+            return number;
+        }
+
+        throw new TaskControllerException($"{what}: '{text}' is not a valid user or group id");
+    }
 
     private static TaskControllerException Missing(string what, string id) =>
         new(TaskControllerErrorKind.Temporary, $"this node has not yet received {what} ({id})");

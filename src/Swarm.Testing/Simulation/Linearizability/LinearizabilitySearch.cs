@@ -31,7 +31,10 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
         long explored
     )
     {
-        (_model, _options, _started, Explored) = (model, options, started, explored);
+        _model = model;
+        _options = options;
+        _started = started;
+        Explored = explored;
         _operations = [.. operations.OrderBy(o => o.Call)];
         _placed = new ulong[(_operations.Length + 63) / 64];
         _next = new int[(2 * _operations.Length) + 1];
@@ -51,11 +54,13 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
         var last = 0;
         foreach (var (_, node) in events.OrderBy(e => e.Stamp).ThenBy(e => e.Node % 2 == 0).ThenBy(e => e.Node))
         {
-            (_next[last], _previous[node]) = (node, last);
+            _next[last] = node;
+            _previous[node] = last;
             last = node;
         }
 
-        (_next[last], _previous[0]) = (0, last);
+        _next[last] = 0;
+        _previous[0] = last;
     }
 
     internal long Explored { get; private set; }
@@ -91,7 +96,8 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
                         }
 
                         _order.Push((index, state));
-                        (state, known) = (next, known - (operation.IsOutcomeUnknown ? 0 : 1));
+                        state = next;
+                        known = known - (operation.IsOutcomeUnknown ? 0 : 1);
                         Lift(index);
                         node = _next[0];
                         continue;
@@ -117,7 +123,8 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
 
             Flip(undone.Operation);
             Unlift(undone.Operation);
-            (state, known) = (undone.Before, known + (_operations[undone.Operation].IsOutcomeUnknown ? 0 : 1));
+            state = undone.Before;
+            known = known + (_operations[undone.Operation].IsOutcomeUnknown ? 0 : 1);
             node = _next[(2 * undone.Operation) + 1];
         }
 

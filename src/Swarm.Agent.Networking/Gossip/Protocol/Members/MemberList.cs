@@ -95,7 +95,9 @@ internal sealed class MemberList
 
         bool wasReachable = member.IsReachable;
         member.Record = record;
-        (member.LostAt, member.FailedProbes, member.IsDoubted) = (null, 0, !wasReachable);
+        member.LostAt = null;
+        member.FailedProbes = 0;
+        member.IsDoubted = !wasReachable;
         Announce(record);
         if (!wasReachable)
         {
@@ -188,7 +190,8 @@ internal sealed class MemberList
     public void OnResponded(Member member)
     {
         _lastResponse = _context.Now;
-        (member.FailedProbes, member.IsDoubted) = (0, false);
+        member.FailedProbes = 0;
+        member.IsDoubted = false;
         if (member.LostAt is not null && member.State != MemberState.Left)
         {
             member.LostAt = null;

@@ -176,7 +176,8 @@ internal sealed partial class NetworkDatabase
     {
         if (context.Now - _correctionsSince >= TimeSpan.FromMinutes(1))
         {
-            (_correctionsSince, _corrections) = (context.Now, 0);
+            _correctionsSince = context.Now;
+            _corrections = 0;
         }
 
         return ++_corrections <= MaxCorrections;

@@ -54,7 +54,9 @@ internal static class Lzw
 
             if (code == ClearCode)
             {
-                (next, width, lastLength) = (FirstFreeCode, MinWidth, 0);
+                next = FirstFreeCode;
+                width = MinWidth;
+                lastLength = 0;
                 continue;
             }
 
@@ -62,13 +64,24 @@ internal static class Lzw
             bool isNew = lastLength > 0 && next < Codes;
             if (isNew)
             {
-                (starts[next], lengths[next]) = (written - lastLength, lastLength + 1);
+                starts[next] = written - lastLength;
+                lengths[next] = lastLength + 1;
             }
 
-            int length =
-                code < ClearCode ? 1
-                : code < next || (isNew && code == next) ? lengths[code]
-                : 0;
+            int length;
+            if (code < ClearCode)
+            {
+                length = 1;
+            }
+            else if (code < next || (isNew && code == next))
+            {
+                length = lengths[code];
+            }
+            else
+            {
+                length = 0;
+            }
+
             if (length == 0 || written + length > maxBytes)
             {
                 throw new InvalidDataException(

@@ -109,8 +109,13 @@ internal sealed class MessageBody
         }
     }
 
-    private static ReadOnlyMemory<byte> ToMemory(ReadOnlySequence<byte>? bytes) =>
-        bytes is not { } some ? default
-        : some.IsSingleSegment ? some.First
-        : some.ToArray();
+    private static ReadOnlyMemory<byte> ToMemory(ReadOnlySequence<byte>? bytes)
+    {
+        if (bytes is not { } some)
+        {
+            return default;
+        }
+
+        return some.IsSingleSegment ? some.First : some.ToArray();
+    }
 }

@@ -22,7 +22,10 @@ internal sealed class EntryWire : WireMessage<EntryWire>
     internal LogEntry Take()
     {
         var entry = new LogEntry(_term, _index, _data, _type);
-        (_term, _index, _type, _data) = (0, 0, EntryType.Normal, default);
+        _term = 0;
+        _index = 0;
+        _type = EntryType.Normal;
+        _data = default;
         return entry;
     }
 

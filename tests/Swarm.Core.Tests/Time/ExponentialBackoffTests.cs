@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-public sealed class GrowingDelayTests
+public sealed class ExponentialBackoffTests
 {
     private static readonly TimeSpan First = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Max = TimeSpan.FromSeconds(1);
@@ -13,7 +13,7 @@ public sealed class GrowingDelayTests
     [Fact]
     public void Next_DoublesUpToTheMaximum_UntilAnAttemptLastsAsLong()
     {
-        var delay = new GrowingDelay(_time, First, Max);
+        var delay = new ExponentialBackoff(_time, First, Max);
 
         Assert.Equal([100, 200, 400, 800, 1000, 1000], Enumerable.Range(0, 6).Select(_ => Fail(TimeSpan.FromMilliseconds(10))));
         Assert.Equal(1000, Fail(Max - First));
