@@ -27,7 +27,7 @@ public sealed class FolderTests
     {
         ["Swarm.Agent"] = new(Shared: ["Threading"], Connecting: []),
         ["Swarm.Client"] = new(Shared: ["Explanations", "Watching"], Connecting: []),
-        ["Swarm.Core"] = new(Shared: [], Connecting: ["Specs"]),
+        ["Swarm.Core"] = new(Shared: ["Time"], Connecting: ["Specs"]),
         ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
         ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
         ["Swarm.Hosting"] = new(Shared: ["Identity", "Transport"], Connecting: []),
