@@ -21,9 +21,8 @@ internal static class Doctor
         void Check(string what, bool isNeeded, string? wrong)
         {
             isFine &= wrong is null || !isNeeded;
-            output.WriteLine(
-                $"{(wrong is null ? "ok      " : isNeeded ? "MISSING " : "without ")}{what}{(wrong is null ? "" : ": " + wrong)}"
-            );
+            string problem = isNeeded ? "MISSING" : "without";
+            output.WriteLine(wrong is null ? $"ok      {what}" : $"{problem} {what}: {wrong}");
         }
 
         Check(

@@ -120,12 +120,9 @@ internal sealed class WaitFlags
         };
         if (progress.IsJob)
         {
-            return $"{progress.Name}: {progress.Updated}/{progress.Desired} completed, {progress.Running} running"
-                + (
-                    progress.Phase != ServicePhase.Converged ? ", " + state
-                    : progress.Reason.Length > 0 ? ", " + progress.Reason
-                    : ""
-                );
+            string detail = progress.Phase == ServicePhase.Converged ? progress.Reason : state;
+            string counts = $"{progress.Name}: {progress.Updated}/{progress.Desired} completed, {progress.Running} running";
+            return detail.Length > 0 ? $"{counts}, {detail}" : counts;
         }
 
         string updated = progress.Updated == progress.Running ? "" : $"{progress.Updated}/{progress.Desired} updated, ";

@@ -123,12 +123,13 @@ internal static class TaskTables
 
     // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
     // container is never replaced.
-    private static (string, ulong, string) SlotOf(ClusterTask task, Names names) =>
-        (
-            task.ServiceId,
-            task.Slot,
-            task.ServiceId.Length == 0 ? task.Id
-            : names.HasSlotNumber(task) ? ""
-            : task.NodeId
-        );
+    private static (string, ulong, string) SlotOf(ClusterTask task, Names names)
+    {
+        if (task.ServiceId.Length == 0)
+        {
+            return (task.ServiceId, task.Slot, task.Id);
+        }
+
+        return (task.ServiceId, task.Slot, names.HasSlotNumber(task) ? "" : task.NodeId);
+    }
 }

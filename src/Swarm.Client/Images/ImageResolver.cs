@@ -156,14 +156,17 @@ public sealed class ImageResolver : IDisposable
 
             byte[] content = await response.Content.ReadAsByteArrayAsync(end.Token);
             using JsonDocument manifest = JsonDocument.Parse(content);
+            string mediaType = response.Content.Headers.ContentType?.MediaType ?? "";
+            if (manifest.RootElement.TryGetProperty("manifests", out JsonElement entries) && entries.ValueKind == JsonValueKind.Array)
+            {
+                return new ImageManifest(mediaType, digest, content.Length, [.. ReadPlatforms(entries)]);
+            }
+
             return new ImageManifest(
-                response.Content.Headers.ContentType?.MediaType ?? "",
+                mediaType,
                 digest,
                 content.Length,
-                manifest.RootElement.TryGetProperty("manifests", out JsonElement entries) && entries.ValueKind == JsonValueKind.Array
-                        ? [.. ReadPlatforms(entries)]
-                    : readsConfig ? await ReadConfigAsync(name, manifest.RootElement, credentials, end.Token)
-                    : []
+                readsConfig ? await ReadConfigAsync(name, manifest.RootElement, credentials, end.Token) : []
             );
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)

@@ -141,9 +141,10 @@ public sealed class TaskTemplate : GoTemplate
                     ".Node.Platform.OS" => _node?.Platform?.Os ?? "",
                     ".Task.ID" => _task?.Id ?? "",
                     ".Task.Name" => _task is null ? "" : TaskNaming.Name(_task),
-                    ".Task.Slot" => _task is null ? ""
-                    : _task.Slot != 0 || _task.HasFirstSlot() ? _task.Slot.ToString(CultureInfo.InvariantCulture)
-                    : _task.NodeId,
+                    ".Task.Slot" when _task is null => "",
+                    ".Task.Slot" => _task.Slot != 0 || _task.HasFirstSlot()
+                        ? _task.Slot.ToString(CultureInfo.InvariantCulture)
+                        : _task.NodeId,
                     _ => throw new FormatException(
                         $"the field '{path}' does not exist. Available fields: "
                             + ".Service.ID, .Service.Name, .Service.Labels.KEY, .Node.ID, "

@@ -93,9 +93,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
             Problem = Texts.OrNull(volume.GetProblem()),
             Remarks = Remarks(
-                volume.PendingDelete ? "being removed"
-                    : volume.IsCreated() ? null
-                    : "not created yet",
+                DescribeVolumeState(volume),
                 volume.Spec?.Availability switch
                 {
                     VolumeSpec.Types.VolumeAvailability.Pause => "paused",
@@ -140,4 +138,14 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             IsLocal = true,
             Stack = StackOf(users.First()),
         };
+
+    private static string? DescribeVolumeState(Volume volume)
+    {
+        if (volume.PendingDelete)
+        {
+            return "being removed";
+        }
+
+        return volume.IsCreated() ? null : "not created yet";
+    }
 }

@@ -271,13 +271,15 @@ internal static class TaskRows
         };
 
     // In a global service, each node is a slot. Each task without a service is alone.
-    private static (ulong, string) SlotOf(ClusterTask task, Service? service) =>
-        (
-            task.Slot,
-            task.ServiceId.Length == 0 ? task.Id
-            : TaskNaming.HasSlotNumber(task, service) ? ""
-            : task.NodeId
-        );
+    private static (ulong, string) SlotOf(ClusterTask task, Service? service)
+    {
+        if (task.ServiceId.Length == 0)
+        {
+            return (task.Slot, task.Id);
+        }
+
+        return (task.Slot, TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
+    }
 
     private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 

@@ -120,13 +120,16 @@ internal static class SwarmInfo
     public static DockerSwarmInfo Create(SwarmNode node)
     {
         SwarmNodeStatus status = node.Status;
+        string address = "";
+        if (status.State != SwarmNodeState.NoCluster)
+        {
+            address = node.AdvertisedHost is { Length: > 0 } host ? host : FindLocalAddress(status.SessionManager);
+        }
+
         var info = new DockerSwarmInfo
         {
             NodeId = node.NodeId,
-            NodeAddr =
-                status.State == SwarmNodeState.NoCluster ? ""
-                : node.AdvertisedHost is { Length: > 0 } host ? host
-                : FindLocalAddress(status.SessionManager),
+            NodeAddr = address,
             LocalNodeState = NodeStates.GetLocalState(status),
             Error = status.State is SwarmNodeState.Locked or SwarmNodeState.Removed or SwarmNodeState.Failed
                 ? NodeStates.FindProblem(status) ?? ""

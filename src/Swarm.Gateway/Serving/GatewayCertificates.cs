@@ -124,12 +124,16 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         foreach (GatewayHost host in changes.Changed)
         {
             ServedHost? known = _hosts.GetValueOrDefault(host.Host);
+            if (host.Pem.IsEmpty)
+            {
+                next[host.Host] = new ServedHost(host.Source, host.Pem, null);
+                continue;
+            }
+
             next[host.Host] = new ServedHost(
                 host.Source,
                 host.Pem,
-                host.Pem.IsEmpty ? null
-                    : host.Pem == known?.Pem ? known.Certificate
-                    : Load(host) ?? known?.Certificate
+                host.Pem == known?.Pem ? known.Certificate : Load(host) ?? known?.Certificate
             );
         }
 

@@ -148,10 +148,12 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             ["cluster"] = status.ClusterId,
             ["role"] = status.Role.ToString(),
             ["session"] = status.SessionManager,
-            ["certificate"] =
-                status.CertificateRemaining is not { } rest ? "none"
-                : rest <= TimeSpan.Zero ? "expired"
-                : $"expires in {RoundToSeconds(rest)}",
+            ["certificate"] = status.CertificateRemaining switch
+            {
+                null => "none",
+                { } rest when rest <= TimeSpan.Zero => "expired",
+                { } rest => $"expires in {RoundToSeconds(rest)}",
+            },
         };
         if (status.HasManager)
         {

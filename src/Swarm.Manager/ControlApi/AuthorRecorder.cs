@@ -39,11 +39,12 @@ internal sealed class AuthorRecorder(ServerCallContext context)
 
         var change = new ChangeRecord
         {
-            Action =
-                before is null ? Action.Created
-                : after is null ? Action.Removed
-                : isRollback ? Action.RolledBack
-                : Action.Changed,
+            Action = (before, after) switch
+            {
+                (null, _) => Action.Created,
+                (_, null) => Action.Removed,
+                _ => isRollback ? Action.RolledBack : Action.Changed,
+            },
             Kind = subject.GetType().Name.ToLowerInvariant(),
             ObjectId = subject.Id,
             Name = subject is Node node ? NameOf(node) : ObjectNaming.GetName(subject),

@@ -51,9 +51,12 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
             Outputs.Add(
                 new ExecFailure(
                     exec.Id,
-                    exec.IsForImages ? new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)
-                        : exec.State == ExecState.Pending ? NotLeading
-                        : new SwarmException(SwarmErrorCode.Aborted, StoppedText)
+                    exec switch
+                    {
+                        { IsForImages: true } => new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText),
+                        { State: ExecState.Pending } => NotLeading,
+                        _ => new SwarmException(SwarmErrorCode.Aborted, StoppedText),
+                    }
                 )
             );
         }
@@ -257,14 +260,16 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         Outputs.Add(
             new ExecFailure(
                 exec.Id,
-                exec.IsForImages ? CreateImagesError(isUnsupported)
-                    : isUnsupported
-                        ? new SwarmException(
-                            SwarmErrorCode.FailedPrecondition,
-                            $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
-                                + "software. On this node itself, use 'docker exec'"
-                        )
-                    : new SwarmException(SwarmErrorCode.Unavailable, $"node {name} of the task does not respond. Try again later")
+                exec switch
+                {
+                    { IsForImages: true } => CreateImagesError(isUnsupported),
+                    _ when isUnsupported => new SwarmException(
+                        SwarmErrorCode.FailedPrecondition,
+                        $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
+                            + "software. On this node itself, use 'docker exec'"
+                    ),
+                    _ => new SwarmException(SwarmErrorCode.Unavailable, $"node {name} of the task does not respond. Try again later"),
+                }
             )
         );
     }

@@ -67,9 +67,8 @@ internal sealed class VolumeController : IController
 
             // The call to the plugin may be in progress. So it must be reversed.
             State.PendingPublish => isUsed ? null : State.PendingUnpublish,
-            State.Published => isUsed ? null
-            : isNodeKnown ? State.PendingNodeUnpublish
-            : State.PendingUnpublish,
+            State.Published when isUsed => null,
+            State.Published => isNodeKnown ? State.PendingNodeUnpublish : State.PendingUnpublish,
 
             // If a new task needs the volume, it waits until the volume is released. Then the volume is requested again.
             State.PendingNodeUnpublish => isNodeKnown ? null : State.PendingUnpublish,

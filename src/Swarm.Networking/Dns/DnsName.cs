@@ -88,10 +88,18 @@ public readonly ref struct DnsName
             text.Append(text.Length > 0 ? "." : "");
             foreach (byte b in label)
             {
-                _ =
-                    b is (byte)'.' or (byte)'\\' ? text.Append('\\').Append((char)b)
-                    : b is > 0x20 and < 0x7F ? text.Append((char)b)
-                    : text.Append('\\').Append(b.ToString("D3", null));
+                if (b is (byte)'.' or (byte)'\\')
+                {
+                    text.Append('\\').Append((char)b);
+                }
+                else if (b is > 0x20 and < 0x7F)
+                {
+                    text.Append((char)b);
+                }
+                else
+                {
+                    text.Append('\\').Append(b.ToString("D3", null));
+                }
             }
         }
 

@@ -159,10 +159,12 @@ internal sealed class KernelSteps(
                         Group = kernel.Group,
                         Mtu = step.After.Mtu,
                         Address = step.After.Address,
-                        Master =
-                            step.After.Master.Length > 0 ? _linkIndexes.GetValueOrDefault(step.After.Master)
-                            : step.Before?.Master.Length > 0 ? 0
-                            : null,
+                        Master = step switch
+                        {
+                            { After.Master.Length: > 0 } => _linkIndexes.GetValueOrDefault(step.After.Master),
+                            { Before.Master.Length: > 0 } => 0,
+                            _ => null,
+                        },
                         IsUp = step.After.IsUp,
                     }
                 );

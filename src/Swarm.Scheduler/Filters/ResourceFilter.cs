@@ -129,10 +129,13 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
     // Few digits: a small change of the load must not change the text, because it is stored in each pending task.
     private static string Round(double value) =>
         value.ToString(
-            value >= 10 ? "0"
-                : value >= 1 ? "0.#"
-                : value >= 0.01 ? "0.##"
-                : "0.#########",
+            value switch
+            {
+                >= 10 => "0",
+                >= 1 => "0.#",
+                >= 0.01 => "0.##",
+                _ => "0.#########",
+            },
             CultureInfo.InvariantCulture
         );
 }

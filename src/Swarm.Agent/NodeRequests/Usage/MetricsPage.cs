@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Unix.Internal;
@@ -27,14 +28,14 @@ internal static class MetricsPage
         };
         if (task is not null)
         {
-            address =
-                "http://127.0.0.1"
-                + (
-                    address.StartsWith(':') ? address
-                    : task.PortStatus?.Ports.FirstOrDefault() is { } port
-                        ? $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}"
-                    : throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics")
-                );
+            if (!address.StartsWith(':'))
+            {
+                PortConfig port = task.PortStatus?.Ports.FirstOrDefault()
+                    ?? throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics");
+                address = $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}";
+            }
+
+            address = "http://127.0.0.1" + address;
             handler.ConnectCallback = (context, token) => ConnectAsync(task.Container?.Pid ?? 0, context, token);
         }
 

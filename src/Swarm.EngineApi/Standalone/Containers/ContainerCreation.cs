@@ -57,17 +57,13 @@ internal static class ContainerCreation
         }
 
         string[] parts = text.Split('/');
-        task.Spec.Placement = new Placement
+        Platform platform = parts switch
         {
-            Platforms =
-            {
-                parts is [var one]
-                    ? one is "linux" or "windows"
-                        ? new Platform { Os = one }
-                        : new Platform { Architecture = one }
-                    : new Platform { Os = parts[0], Architecture = parts[1] },
-            },
+            ["linux" or "windows"] => new Platform { Os = parts[0] },
+            [var architecture] => new Platform { Architecture = architecture },
+            _ => new Platform { Os = parts[0], Architecture = parts[1] },
         };
+        task.Spec.Placement = new Placement { Platforms = { platform } };
     }
 
     private static Task<EngineReply> SendAsync(EngineRequest request, EngineMember member, CreateBody body, string name)

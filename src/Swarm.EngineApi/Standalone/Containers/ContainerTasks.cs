@@ -68,13 +68,11 @@ internal static class ContainerTasks
         long cpus = host.GetNumber("NanoCpus");
         long quota = host.GetNumber("CpuQuota");
         long period = host.GetNumber("CpuPeriod");
+        long cpusOfQuota = quota > 0 && period > 0 ? (long)((Int128)quota * NanoPerCpu / period) : 0;
         return new Resources
         {
             MemoryBytes = reserved > 0 ? reserved : Math.Max(0, host.GetNumber("Memory")),
-            NanoCpus =
-                cpus > 0 ? cpus
-                : quota > 0 && period > 0 ? (long)((Int128)quota * NanoPerCpu / period)
-                : 0,
+            NanoCpus = cpus > 0 ? cpus : cpusOfQuota,
         };
     }
 
@@ -104,10 +102,7 @@ internal static class ContainerTasks
         uint.TryParse(published, NumberStyles.None, CultureInfo.InvariantCulture, out uint port) && port > 0
             ? new PortConfig
             {
-                Protocol =
-                    target.EndsWith("/udp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Udp
-                    : target.EndsWith("/sctp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Sctp
-                    : PortConfig.Types.Protocol.Tcp,
+                Protocol = GetProtocol(target),
                 PublishedPort = port,
                 PublishMode = PortConfig.Types.PublishMode.Host,
             }
@@ -118,4 +113,14 @@ internal static class ContainerTasks
             .Select(static mount => mount.Get("VolumeOptions").Get("DriverConfig").GetText("Name"))
             .Append(host.GetText("VolumeDriver"))
             .Where(static driver => driver.Length > 0);
+
+    private static PortConfig.Types.Protocol GetProtocol(string target)
+    {
+        if (target.EndsWith("/udp", StringComparison.Ordinal))
+        {
+            return PortConfig.Types.Protocol.Udp;
+        }
+
+        return target.EndsWith("/sctp", StringComparison.Ordinal) ? PortConfig.Types.Protocol.Sctp : PortConfig.Types.Protocol.Tcp;
+    }
 }

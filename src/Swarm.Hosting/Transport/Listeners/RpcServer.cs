@@ -376,9 +376,7 @@ public sealed class RpcServer : IAsyncDisposable
             using ITimer timer = _options.Time.CreateTimer(
                 RequestClose,
                 connection,
-                half < TimeSpan.Zero ? TimeSpan.Zero
-                    : half > MaxConnectionAge ? MaxConnectionAge
-                    : half,
+                TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, MaxConnectionAge.Ticks)),
                 Timeout.InfiniteTimeSpan
             );
             using CancellationTokenRegistration replaced = _rootReplaced.Token.Register(RequestClose, connection);

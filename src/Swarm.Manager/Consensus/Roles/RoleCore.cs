@@ -217,11 +217,14 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         }
 
         _inProgress.Add(nodeId);
-        Outputs.Add(
-            desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
-            : isDone ? new RoleOutput.AddVote(nodeId)
-            : new RoleOutput.Write(nodeId, desired)
-        );
+        if (desired != NodeRole.Manager)
+        {
+            Outputs.Add(new RoleOutput.Remove(nodeId));
+        }
+        else
+        {
+            Outputs.Add(isDone ? new RoleOutput.AddVote(nodeId) : new RoleOutput.Write(nodeId, desired));
+        }
     }
 }
 

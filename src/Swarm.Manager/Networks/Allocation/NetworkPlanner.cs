@@ -59,12 +59,19 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
             new IPAMOptions { Driver = addressDriver, Configs = { configs } },
             new Driver { Name = NetworkObjects.Overlay, Options = { options } }
         );
+        string? warning = null;
+        if (mustMove)
+        {
+            warning = $"network {entry.Name} gets other addresses, because another network had the same addresses or number";
+        }
+        else if (networks.Subnets.IsNearlyFull)
+        {
+            warning = $"networks use 80 % of the address pools {networks.Subnets.Text}. Remove unused networks";
+        }
+
         return step with
         {
-            Warning =
-                mustMove ? $"network {entry.Name} gets other addresses, because another network had the same addresses or number"
-                : networks.Subnets.IsNearlyFull ? $"networks use 80 % of the address pools {networks.Subnets.Text}. Remove unused networks"
-                : null,
+            Warning = warning,
         };
     }
 

@@ -69,8 +69,10 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             Remove(filter);
         }
 
-        _generation = ReadGeneration();
+        // If a read fails, the fields must stay as they are.
+        uint? generation = ReadGeneration();
         _applied = Read(filter);
+        _generation = generation;
         _desired = text;
         RemoveObsolete(filter);
         return !isFirst || _applied != before;

@@ -288,10 +288,12 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             DataKind.Entry,
             new EntryEvent
             {
-                Change =
-                    entry.DeletedUntil is not null ? EntryEvent.Types.Change.Deleted
-                    : entry.IsUpdate ? EntryEvent.Types.Change.Updated
-                    : EntryEvent.Types.Change.Created,
+                Change = entry switch
+                {
+                    { DeletedUntil: not null } => EntryEvent.Types.Change.Deleted,
+                    { IsUpdate: true } => EntryEvent.Types.Change.Updated,
+                    _ => EntryEvent.Types.Change.Created,
+                },
                 Time = entry.Time,
                 Member = entry.Owner,
                 Network = network,
