@@ -18,9 +18,8 @@ public interface IAgentObserver
     void OnSessionOpened(string sessionId, string manager) { }
 
     /// <summary>The session failed, or the agent could not open one. The agent tries again automatically.</summary>
-    /// <param name="code">The kind of error.</param>
-    /// <param name="reason">The error text, in one line.</param>
-    void OnSessionLost(SwarmErrorCode code, string reason) { }
+    /// <param name="error">The error. Its message has one line.</param>
+void OnSessionLost(SwarmException error) { }
 
     /// <summary>
     /// The manager sent a changed node object. It contains the role, the certificate status, the availability and the labels.

@@ -130,7 +130,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _writer = new StateWriter(store, _mailbox, options.RetryDelay, _logger);
         _tasks = new TaskSet(options, executors, _dependencies, _writer, _mailbox, executorMailboxes, _logger)
         {
-            IsExecutorReady = (executor, task) => _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerCore.HasNetworks(task)),
+            IsExecutorReady = (executor, task) => _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
             Ended = _volumes.Continue,
         };
         _reporter = new StatusReporter(options, _mailbox, _logger);
@@ -143,7 +143,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
         _requests = new RequestFollower(
             options,
-            new ExecRunner(options, () => _tasks.Running, connector, _logger, _stopping.Token),
+            new ExecRunner(options, () => _tasks.Running, connector, _mailbox, _logger, _stopping.Token),
             usage,
             new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token),
             new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
@@ -377,7 +377,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._logs.SessionLost();
         }
 
-        public void OnLost(StatusCode status, string reason) => agent._observer.OnSessionLost(CodeOf(status), reason);
+        public void OnLost(SessionOutput.Lost lost) => agent._observer.OnSessionLost(new SwarmException(CodeOf(lost.Status), lost.Reason) { Reason = lost.ErrorReason });
 
         public void OnChanged(SessionOutput output)
         {

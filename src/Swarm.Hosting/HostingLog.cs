@@ -17,31 +17,11 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "joined cluster {Cluster} as {Role} {Node}")]
     public static partial void Joined(ILogger logger, string cluster, NodeRole role, string node);
 
-    [LoggerMessage(EventId = 3, Level = LogLevel.Information, Message = "waiting for the cluster that {First} creates: {Reason}")]
-    public static partial void Waits(ILogger logger, string first, string reason);
-
     [LoggerMessage(EventId = 4, Level = LogLevel.Information, Message = "node {Node} of cluster {Cluster} is running as {Role}")]
     public static partial void Runs(ILogger logger, string node, string cluster, NodeRole role);
 
     [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "node {Node} is stopping. It {Tasks}")]
     public static partial void Stops(ILogger logger, string node, string tasks);
-
-    [LoggerMessage(
-        EventId = 6,
-        Level = LogLevel.Warning,
-        Message = "this manager stores the cluster state only in memory. "
-            + "Because of its restart, the services, tasks, nodes and join tokens of cluster {Cluster} are lost. "
-            + "Workers keep their tasks running, but they must join again with an empty state directory"
-    )]
-    public static partial void MemoryIsLost(ILogger logger, string cluster);
-
-    [LoggerMessage(
-        EventId = 7,
-        Level = LogLevel.Warning,
-        Message = "cannot write the record of this cluster next to the state directory. "
-            + "If the state directory is lost, the node may not notice it: {Reason}"
-    )]
-    public static partial void MarkNotKept(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "node {Node} now works as {Role}")]
     public static partial void RoleFollowed(ILogger logger, string node, NodeRole role);
@@ -185,13 +165,6 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 29, Level = LogLevel.Warning, Message = "the node runs without a cluster ({State}): {Reason}")]
     public static partial void OutsideCluster(ILogger logger, SwarmNodeState state, string reason);
 
-    [LoggerMessage(
-        EventId = 30,
-        Level = LogLevel.Error,
-        Message = "cannot publish the join token, so other nodes may not be able to join: {Reason}"
-    )]
-    public static partial void TokenNotPublished(ILogger logger, string reason);
-
     [LoggerMessage(EventId = 31, Level = LogLevel.Information, Message = "created the declared service {Service}")]
     public static partial void ServiceDeclared(ILogger logger, string service);
 
@@ -298,4 +271,7 @@ internal static partial class HostingLog
 
     [LoggerMessage(EventId = 39, Level = LogLevel.Error, Message = "the step {Step} of this node failed with an unexpected error")]
     public static partial void StepFailed(ILogger logger, string step, Exception error);
+
+[LoggerMessage(EventId = 95, Level = LogLevel.Critical, Message = "unexpected error in the part '{Part}' of this node. The node stops its work. Restart the application")]
+public static partial void UnhandledException(ILogger logger, string part, Exception error);
 }

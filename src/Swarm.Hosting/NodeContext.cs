@@ -29,7 +29,7 @@ internal sealed class NodeContext
         JoinAddresses = options.JoinAddresses;
         JoinToken = options.JoinToken;
         UnlockKey = options.UnlockKey;
-        IsDeclared = options.IsClusterDeclared;
+        
         ForcesNewCluster = options.ForceNewCluster;
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
         Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
@@ -61,8 +61,7 @@ internal sealed class NodeContext
     /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>
     public NodeCredentialsSource Credentials => _credentials;
 
-    /// <summary>Gets whether the node belongs to the declared cluster of its options, or will create or join it.</summary>
-    public bool IsDeclared { get; private set; }
+    
 
     /// <summary>Gets the object that finds the cluster of the node's peers. Null without peers, and after the node has left them.</summary>
     public PeerFormation? Peers { get; private set; }
@@ -112,15 +111,7 @@ internal sealed class NodeContext
     {
         int next = 0;
         NodeCredentials joined = await Enroller.JoinAsync(() => managers[next++ % managers.Count], join, cancellationToken);
-        if (joined.Role == NodeRole.Manager && Dependencies.ManagerState is null)
-        {
-            // Nothing was saved yet, so the node can still join as a worker with the same directory.
-            throw new SwarmException(
-                SwarmErrorCode.Unimplemented,
-                "the join token is for managers, but this node cannot store the state of a manager (SwarmNodeDependencies.ManagerState). "
-                    + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager."
-            );
-        }
+        
 
         Dependencies.Identity.SaveManagers(managers);
         Dependencies.Identity.Save(joined);
@@ -175,7 +166,7 @@ internal sealed class NodeContext
         _waitReason = "";
         _options = _configured;
         ForcesNewCluster = false;
-        IsDeclared = false;
+        
         JoinAddresses = [];
         JoinToken = "";
         UnlockKey = "";

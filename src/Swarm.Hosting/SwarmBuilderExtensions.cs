@@ -41,17 +41,7 @@ public static class SwarmBuilderExtensions
         return builder;
     }
 
-    /// <summary>Gets the join token from your own provider, for example from a secret store. The last call replaces earlier calls.</summary>
-    /// <param name="builder">The builder.</param>
-    /// <param name="create">Creates the provider.</param>
-    /// <returns>The builder.</returns>
-    public static ISwarmBuilder UseJoinTokens(this ISwarmBuilder builder, Func<IServiceProvider, IJoinTokenProvider> create)
-    {
-        ArgumentNullException.ThrowIfNull(builder);
-        ArgumentNullException.ThrowIfNull(create);
-        builder.Services.Replace(ServiceDescriptor.Singleton(create));
-        return builder;
-    }
+    
 
     /// <summary>
     /// Adds a controller, which writes the difference between the desired state and the current state to the store. The leader creates a

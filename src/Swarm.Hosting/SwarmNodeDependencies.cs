@@ -13,7 +13,7 @@ using Swarm.Store;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The dependencies of a <see cref="SwarmNode"/>. The executors and the two stores are required. All others have defaults for production. A
+/// The dependencies of a <see cref="SwarmNode"/>. The executors and the three stores are required. All others have defaults for production. A
 /// simulation replaces the clock, the transport, the certificates and the random numbers.
 /// </summary>
 public sealed class SwarmNodeDependencies
@@ -44,21 +44,10 @@ public sealed class SwarmNodeDependencies
     /// </summary>
     public ulong Seed { get; init; } = unchecked((ulong)TimeProvider.System.GetTimestamp());
 
-    /// <summary>
-    /// Gets a function that creates the log of a manager without <see cref="ManagerState"/>. It receives a mailbox for the log. Default: a
-    /// log in memory.
-    /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Func<Mailbox, IProposer>? Proposer { get; init; }
+    /// <summary>Gets the directory in which the node stores the cluster state while it is a manager.</summary>
+public required ManagerStateDirectory ManagerState { get; init; }
 
-    /// <summary>
-    /// Gets the directory in which a manager stores the cluster state. Default: null. Then this node is the only manager of its cluster,
-    /// and stores the state in memory.
-    /// </summary>
-    public ManagerStateDirectory? ManagerState { get; init; }
-
-    /// <summary>Gets the options for consensus between managers. They have no effect if <see cref="ManagerState"/> is null.</summary>
+    /// <summary>Gets the options for consensus between managers. </summary>
     public ManagerConsensusOptions Consensus { get; init; } = new();
 
     /// <summary>Gets the options of the manager part. The node sets the advertised address itself.</summary>
@@ -68,37 +57,16 @@ public sealed class SwarmNodeDependencies
     public SwarmAgentOptions Agent { get; init; } = new();
 
     /// <summary>
-    /// Gets the discovery of managers. It is used in addition to <see cref="SwarmNodeOptions.JoinAddress"/>. Default: the join file or the
-    /// peers, or null if the node has neither.
+    /// Gets the discovery of managers. It is used in addition to <see cref="SwarmNodeOptions.JoinAddress"/>. Default: the peers, or
+    /// null if the node has none.
     /// </summary>
     public IManagerDiscovery? Discovery
     {
-        get => field ?? (IManagerDiscovery?)JoinFile ?? Peers;
+        get => field ??  Peers;
         init;
     }
 
-    /// <summary>
-    /// Gets the provider of the join token in a cluster with <see cref="SwarmNodeOptions.FirstNode"/>. It is used if
-    /// <see cref="SwarmNodeOptions.JoinToken"/> is empty. Default: the join file, or null if the node has none.
-    /// </summary>
-    public IJoinTokenProvider? JoinTokens
-    {
-        get => field ?? JoinFile;
-        init;
-    }
-
-    /// <summary>
-    /// Gets the publisher of the join token and of the managers' addresses. The managers use it. Default: the join file, or null if the
-    /// node has none.
-    /// </summary>
-    public IJoinTokenPublisher? TokenPublisher
-    {
-        get => field ?? JoinFile;
-        init;
-    }
-
-    /// <summary>Gets or sets the file <see cref="SwarmNodeOptions.JoinFile"/>. The node sets it.</summary>
-    internal JoinFile? JoinFile { get; set; }
+    
 
     /// <summary>Gets or sets the list <see cref="SwarmNodeOptions.Peers"/>. The node sets it.</summary>
     internal PeerList? Peers { get; set; }

@@ -29,7 +29,7 @@ internal sealed class SwarmNodeHostedService(
     public Task StartAsync(CancellationToken cancellationToken)
     {
         ManagerExtensions.CheckControllers(services);
-        node.OnPromoted = DeclareInBackground;
+        node.OnPromoted = () => node.Observe(DeclareInBackgroundAsync());
         _start = StartUnlessStoppedAsync(cancellationToken);
         bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
         return hasWebServer ? Task.WhenAny(_start, node.NeedsOthers).Unwrap() : _start;
@@ -75,11 +75,11 @@ internal sealed class SwarmNodeHostedService(
         {
             // The node must continue. After a power failure, the first manager has no leader, and the others need its vote. In a new
             // cluster, an operator can create secrets only while a manager runs.
-            DeclareInBackground();
+            node.Observe(DeclareInBackgroundAsync());
         }
     }
 
-    private async void DeclareInBackground()
+    private async Task DeclareInBackgroundAsync()
     {
         try
         {

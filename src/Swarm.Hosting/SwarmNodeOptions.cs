@@ -81,27 +81,9 @@ public sealed class SwarmNodeOptions
     /// <value>Default: empty.</value>
     public string JoinToken { get; set; } = "";
 
-    /// <summary>
-    /// Gets or sets the path of the join file, which has the join token and the addresses of the managers. The node <see cref="FirstNode"/>
-    /// creates the cluster and writes the file. Each other node waits until the file exists, then joins. Use storage that all nodes share,
-    /// or copy the file to the other nodes. <see cref="Hosting.JoinFile"/> explains the format.
-    /// </summary>
-    /// <value>Default: empty. Then a node without a <see cref="JoinToken"/> creates its own cluster.</value>
-    public string JoinFile { get; set; } = "";
+    
 
-    /// <summary>
-    /// Gets or sets the <see cref="Hostname"/> of the node that creates the cluster. All nodes can have the same value. Upper and lower
-    /// case are equal. The other nodes never create a cluster.
-    /// </summary>
-    /// <value>Default: empty. Then a node with a <see cref="JoinFile"/> never creates a cluster.</value>
-    /// <remarks>
-    /// A restart never creates a second cluster. If the first node has lost its state directory, it does not start, and the error message
-    /// says what to do.
-    /// </remarks>
-    public string FirstNode { get; set; } = "";
-
-    /// <summary>Gets or sets how long a node waits for its cluster at its first start: for <see cref="Peers"/>, <see cref="FirstNode"/> or
-    /// <see cref="JoinAddress"/>.</summary>
+    /// <summary>Gets or sets how long a node waits at its first start for its <see cref="Peers"/> or its <see cref="JoinAddress"/>.</summary>
     /// <value>Default: no limit. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
     public TimeSpan ClusterTimeout { get; set; } = Timeout.InfiniteTimeSpan;
 
@@ -121,8 +103,7 @@ public sealed class SwarmNodeOptions
     /// </summary>
     /// <value>
     /// Default: <c>127.0.0.1:0</c>, which only nodes on this machine can reach. For nodes on other machines, set for example
-    /// <c>0.0.0.0:4242</c>. A cluster with <see cref="FirstNode"/>, but without a <see cref="JoinFile"/>, needs a fixed port.
-    /// With <see cref="Peers"/>, port 0 means the entry of this node.
+    /// <c>0.0.0.0:4242</c>. With <see cref="Peers"/>, port 0 means the entry of this node.
     /// </value>
     public string Listen { get; set; } = "127.0.0.1:0";
 
@@ -273,11 +254,7 @@ public sealed class SwarmNodeOptions
     /// <value>Default: 60 s.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>
-    /// Gets whether several nodes form the cluster together: one node creates it, and the others wait for it. Otherwise, a node without a
-    /// join token creates a cluster.
-    /// </summary>
-    internal bool IsClusterDeclared => JoinFile.Length > 0 || FirstNode.Length > 0;
+    
 
     /// <summary>Gets whether <see cref="Listen"/> has a fixed port.</summary>
     internal bool HasListenPort => !Listen.EndsWith(":0", StringComparison.Ordinal);
@@ -309,8 +286,8 @@ public sealed class SwarmNodeOptions
     {
         Require(StateDirectory.Length > 0, "the state directory is missing. Set --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).");
         Require(
-            !IsClusterOptional || (!IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0),
-            "SwarmNodeOptions.IsClusterOptional has no effect together with JoinFile, FirstNode, JoinAddress or JoinToken. "
+            !IsClusterOptional || ( JoinAddress.Length == 0 && JoinToken.Length == 0),
+            "SwarmNodeOptions.IsClusterOptional has no effect together with JoinAddress or JoinToken. "
                 + "Call SwarmNode.JoinAsync instead."
         );
         Require(
@@ -322,8 +299,8 @@ public sealed class SwarmNodeOptions
         {
             PeerList.Validate(Peers);
             Require(
-                !IsClusterOptional && !IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0,
-                "SwarmNodeOptions.Peers replaces JoinFile, FirstNode, JoinAddress, JoinToken and IsClusterOptional. Remove these options."
+                !IsClusterOptional &&  JoinAddress.Length == 0 && JoinToken.Length == 0,
+                "SwarmNodeOptions.Peers replaces JoinAddress, JoinToken and IsClusterOptional. Remove these options."
             );
             Require(
                 Secret?.Trim().Length >= MinSecretLength,
@@ -340,7 +317,7 @@ public sealed class SwarmNodeOptions
             }
 
             Require(
-                IsClusterDeclared || JoinToken.Length > 0,
+                 JoinToken.Length > 0,
                 $"the join token for {JoinAddress} is missing. Run 'swarmctl cluster inspect default' on a manager, "
                     + "then set --join-token TOKEN (in C#: SwarmNodeOptions.JoinToken)."
             );
@@ -349,7 +326,7 @@ public sealed class SwarmNodeOptions
         if (JoinToken.Length > 0)
         {
             Require(
-                IsClusterDeclared || JoinAddress.Length > 0,
+                 JoinAddress.Length > 0,
                 "there is a join token, but no address of a manager to join. "
                     + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.JoinAddress)."
             );
@@ -357,11 +334,7 @@ public sealed class SwarmNodeOptions
         }
 
         RequireAddress(Listen, nameof(Listen), "--listen-remote-api");
-        Require(
-            FirstNode.Length == 0 || JoinFile.Length > 0 || HasListenPort,
-            "without a join file, the other nodes look for the managers at a fixed port. "
-                + "Set SwarmNodeOptions.Listen, for example to 0.0.0.0:4242, or set JoinFile."
-        );
+        
         if (Advertise.Length > 0)
         {
             RequireAddress(Advertise, nameof(Advertise), "--advertise-remote-api");

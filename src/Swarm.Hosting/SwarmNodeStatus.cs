@@ -76,12 +76,15 @@ public sealed record SwarmNodeStatus(
     /// <summary>Gets the reason why the services that the program declares are not written yet. Empty if there is none.</summary>
     internal string DeclarationProblem { get; init; } = "";
 
-    /// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
+    /// <summary>Gets the first exception that a background part has not handled. Empty if there was none. It stays until the application ends.</summary>
+internal string UnhandledError { get; init; } = "";
+
+/// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
     internal string OwnAddress { get; init; } = "";
 
     /// <summary>
     /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the
     /// cluster must also have a leader.
     /// </summary>
-    public bool IsReady => Phase == SwarmNodePhase.Running && SessionManager.Length > 0 && (HasLeader || !HasManager);
+    public bool IsReady => UnhandledError.Length == 0 && Phase == SwarmNodePhase.Running && SessionManager.Length > 0 && (HasLeader || !HasManager);
 }

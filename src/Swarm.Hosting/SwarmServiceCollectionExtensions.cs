@@ -126,13 +126,12 @@ public static class SwarmServiceCollectionExtensions
             Loggers = services.GetRequiredService<LimitedLoggerFactory>(),
             Executors = executors,
             ManagerState = services.GetService<ManagerStateDirectory>()
-                ?? (identity is NodeStateDirectory directory ? new ManagerStateDirectory(directory.Path) : null),
+                ?? new ManagerStateDirectory((identity as NodeStateDirectory)?.Path ?? options.StateDirectory),
             Manager = manager,
             Consensus = services.GetService<ManagerConsensusOptions>()
                 ?? services.GetRequiredService<IOptions<ManagerConsensusOptions>>().Value,
             Discovery = services.GetService<IManagerDiscovery>(),
-            JoinTokens = services.GetService<IJoinTokenProvider>(),
-            TokenPublisher = services.GetService<IJoinTokenPublisher>(),
+            
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? new MachineNetwork(),
             Agent = new SwarmAgentOptions

@@ -10,8 +10,8 @@ internal sealed record FeatureContext : ManagerContext
     public FeatureContext(ManagerContext context)
         : base(context) { }
 
-    /// <summary>Gets the managers that share the log.</summary>
-    public required IManagerGroup Group { get; init; }
+    /// <summary>Gets the managers of the cluster.</summary>
+    public required ManagerGroup Group { get; init; }
 
     /// <summary>Gets the only way to change the spec of a service.</summary>
     public required ServiceAdmission Admission { get; init; }

@@ -29,7 +29,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly StartStopList _parts = new();
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
-    private readonly IManagerGroup _group;
+    private readonly ManagerGroup _group;
     private readonly CertificateIssuer _issuer;
     private readonly Mailbox _mailbox;
     private readonly HealthService _health = new();
@@ -42,7 +42,7 @@ public sealed class SwarmManager : IAsyncDisposable
 
     /// <summary>Creates a manager. Call <see cref="StartAsync"/> to start it.</summary>
     /// <param name="options">Settings of the manager. The constructor checks them.</param>
-    /// <param name="log">The log with the cluster state. The manager starts it. Dispose it after the manager.</param>
+    /// <param name="consensus">The replicated log with the cluster state. The manager starts it. Dispose it after the manager.</param>
     /// <param name="nodeId">The id of this manager's node.</param>
     /// <param name="bootstrap">The data of the new cluster. Used only if the log contains no cluster yet. Null for a manager that joined an
     /// existing cluster.</param>
@@ -55,7 +55,7 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <exception cref="SwarmException">The settings of networks in the data of the new cluster are not valid.</exception>
     public SwarmManager(
         SwarmManagerOptions options,
-        ClusterLog log,
+        ManagerConsensus consensus,
         string nodeId,
         ClusterBootstrap? bootstrap,
         IMailboxFactory mailboxes,
@@ -66,7 +66,7 @@ public sealed class SwarmManager : IAsyncDisposable
     )
     {
         ArgumentNullException.ThrowIfNull(options);
-        ArgumentNullException.ThrowIfNull(log);
+        ArgumentNullException.ThrowIfNull(consensus);
         ArgumentException.ThrowIfNullOrEmpty(nodeId);
         ArgumentNullException.ThrowIfNull(mailboxes);
         options.Validate();
@@ -74,11 +74,12 @@ public sealed class SwarmManager : IAsyncDisposable
         loggers ??= NullLoggerFactory.Instance;
         _mailbox = mailboxes.Create("manager");
         _issuer = issuer;
+Consensus = consensus;
         var random = new SeededRandom(seed);
         var admission = new ServiceAdmission(options.EnabledFeatures, ManagerStatuses);
         Func<IController>[] controllers = GetControllers(options, new OrchestrationOptions { Admission = admission });
         ILogger storeLogger = loggers.CreateLogger<StoreWriter>();
-        Writer = new StoreWriter(options.Store, log.Writes, controllers, mailboxes.Create("store"), random.NextUInt64(), storeLogger);
+        Writer = new StoreWriter(options.Store, consensus.Proposer, controllers, mailboxes.Create("store"), random.NextUInt64(), storeLogger);
         SecondCluster = new SecondClusterGuard(Writer, _mailbox.Time, loggers.CreateLogger<SwarmManager>());
 
         var context = new ManagerContext(
@@ -95,8 +96,7 @@ public sealed class SwarmManager : IAsyncDisposable
             _mailbox.Time
         );
         _dispatcher = CreateDispatcher(context);
-        _group = log.Connect(context);
-        options.Ca.AcceptManagers |= _group.CanChange;
+        _group = new ManagerGroup(consensus, context);
 
         FeatureContext features = CreateFeatureContext(context, admission);
         AddDispatcher(features);
@@ -134,12 +134,15 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
     public StoreWriter Writer { get; }
 
-    /// <summary>Adds and removes managers while this manager is the leader.</summary>
+    /// <summary>Gets the replicated log of this manager.</summary>
+public ManagerConsensus Consensus { get; }
+
+/// <summary>Adds and removes managers while this manager is the leader.</summary>
     /// <remarks>Only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IManagerMembership Membership => _group.Membership;
 
-    /// <summary>The managers of the cluster and their status. With a log in memory, the list contains only this manager.</summary>
+    /// <summary>The managers of the cluster and their status. </summary>
     public ManagerStatusList ManagerStatuses { get; } = new();
 
     /// <summary>
@@ -333,7 +336,7 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<SwarmManager>();
-        if (options.Managers is { } count && manager.Group.CanChange)
+        if (options.Managers is { } count )
         {
             Mailbox mailbox = manager.CreateMailbox("manager-keeper");
             manager.Parts.Add(
@@ -406,7 +409,7 @@ public sealed class SwarmManager : IAsyncDisposable
             NodeShutdown.Feature,
             .. manager.Options.EnabledFeatures.SelectMany(static feature => feature.Capabilities).Order(StringComparer.Ordinal),
             NetworksService.Feature,
-            .. _group.Features,
+            RaftTransport.LinkFeature,
             .. manager.Options.Features,
         ];
         manager.OwnServices.Add(Api.Health.BindService(_health));

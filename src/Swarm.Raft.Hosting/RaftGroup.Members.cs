@@ -211,7 +211,7 @@ public sealed partial class RaftGroup
     }
 
     /// <summary>Stores the address of this member in the log, if it has changed since the last start.</summary>
-    private async void PublishAddress()
+    private async Task PublishAddressAsync()
     {
         if (
             !_options.Members.TryGetValue(_options.Id, out string? address)
@@ -235,6 +235,10 @@ public sealed partial class RaftGroup
         {
             // The next leader receives the address.
         }
+catch (Exception e)
+{
+GroupLog.AddressNotPublished(_logger, Name, e);
+}
 
         Volatile.Write(ref _publishing, 0);
     }

@@ -239,7 +239,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
             }
 
             GroupLog.LeaderElected(group._logger, leader, group.Name, term);
-            group.PublishAddress();
+            _ = group.PublishAddressAsync();
         }
 
         public void Failed(Exception reason)

@@ -24,12 +24,12 @@ public sealed class StoreWriter : IAsyncDisposable
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
 
-    private readonly WriterCore _core;
+    private readonly WriterMachine _machine;
     private readonly IProposer _proposer;
     private readonly Mailbox _mailbox;
 
     private readonly ILogger _logger;
-    private readonly ITimer _timer;
+    private readonly MailboxTimer _timer;
     private readonly ITimer _clockCheck;
     private readonly List<TaskCompletionSource> _drains = [];
     private MonotonicClock _clock;
@@ -37,7 +37,7 @@ public sealed class StoreWriter : IAsyncDisposable
     private StoreView _committed;
     private WriterCounters _counters;
     private ulong _term;
-    private DateTimeOffset? _armedFor;
+    
     private bool _turnPosted;
     private bool _stopped;
     private int _started;
@@ -73,8 +73,8 @@ public sealed class StoreWriter : IAsyncDisposable
         _clock = new MonotonicClock(mailbox.Time);
         _logger = logger ?? NullLogger.Instance;
         _committed = start ?? StoreView.Empty;
-        _core = new(options.Copy(), [.. controllers], seed, _committed, new ControllerMeter(mailbox.Time));
-        _counters = _core.Counters;
+        _machine = new(options.Copy(), [.. controllers], seed, _committed, new ControllerMeter(mailbox.Time));
+        _counters = _machine.Counters;
         Feed = new(_committed);
         _clockCheck = mailbox.Time.CreateTimer(
             static state => ((StoreWriter)state!).PostClockCheck(),
@@ -82,12 +82,7 @@ public sealed class StoreWriter : IAsyncDisposable
             Timeout.InfiniteTimeSpan,
             Timeout.InfiniteTimeSpan
         );
-        _timer = mailbox.Time.CreateTimer(
-            static state => ((StoreWriter)state!).PostPump(),
-            this,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
+        _timer = new MailboxTimer(mailbox, () => _clock.Stamp, Pump);
     }
 
     /// <summary>Occurs when this manager started or stopped leading. At the start, Head and the controllers are ready.</summary>
@@ -196,7 +191,7 @@ public sealed class StoreWriter : IAsyncDisposable
         _mailbox.Post(() =>
         {
             _drains.Add(done);
-            _core.Drain();
+            _machine.Drain();
             Pump();
         });
         return done.Task;
@@ -206,7 +201,7 @@ public sealed class StoreWriter : IAsyncDisposable
     public void Wake() =>
         _mailbox.Post(() =>
         {
-            _core.Wake();
+            _machine.Wake();
             Pump();
         });
 
@@ -219,9 +214,9 @@ public sealed class StoreWriter : IAsyncDisposable
                 if (!_stopped)
                 {
                     _stopped = true;
-                    _core.Stop();
+                    _machine.Stop();
                     Pump();
-                    _timer.Dispose();
+                    _timer.Stop();
                     _clockCheck.Dispose();
                     Feed.Complete();
                 }
@@ -249,42 +244,37 @@ public sealed class StoreWriter : IAsyncDisposable
 
         _mailbox.Post(() =>
         {
-            _core.Submit(command);
+            _machine.Submit(command);
             Pump();
         });
         return command.Result;
     }
 
-    private void PostPump() =>
-        _mailbox.Post(() =>
-        {
-            _armedFor = null;
-            Pump();
-        });
+    
 
     // Runs after each input. The turn is posted instead of called, so that it includes all inputs that are already in the mailbox.
     private void Pump()
     {
         DateTimeOffset now = ReadClock();
         Flush();
-        if (!_turnPosted && _core.HasWork(now))
+        if (!_turnPosted && _machine.HasWork(now))
         {
             _turnPosted = true;
             _mailbox.Post(Turn);
         }
 
-        Arm(now);
-        Volatile.Write(ref _counters, _core.Counters);
+        _timer.Set(_turnPosted || _stopped ? null : _machine.NextTimer);
+        Volatile.Write(ref _counters, _machine.Counters);
     }
 
     private void Turn()
     {
         _turnPosted = false;
         DateTimeOffset now = ReadClock();
-        if (_core.HasWork(now))
+        if (_machine.HasWork(now))
         {
             long started = _mailbox.Time.GetTimestamp();
-            _core.RunTurn(now);
+            _machine.RunTurn(now);
             StoreMeter.TurnDuration.Record(_mailbox.Time.GetElapsedTime(started).TotalSeconds);
         }
 
@@ -310,43 +300,24 @@ public sealed class StoreWriter : IAsyncDisposable
         {
             _clock = new MonotonicClock(_mailbox.Time);
             _clockOffset = TimeSpan.Zero;
-            _armedFor = null;
+            _timer.Set(null);
             StoreLog.ClockStepped(
                 _logger,
                 step > TimeSpan.Zero ? "forward" : "back",
                 GoDuration.Format(TimeSpan.FromSeconds(Math.Round(step.Duration().TotalSeconds)))
             );
-            _core.ClockStepped(_clock.Stamp, step);
+            _machine.ClockStepped(_clock.Stamp, step);
         }
 
         return _clock.Stamp;
     }
 
-    private void Arm(DateTimeOffset now)
-    {
-        DateTimeOffset? next = _turnPosted || _stopped ? null : _core.NextTimer;
-        if (next == _armedFor)
-        {
-            return;
-        }
-
-        _armedFor = next;
-        if (next is { } due)
-        {
-            // System timers use whole milliseconds, so round up. If a timer fires too early, the writer sets it again.
-            double wait = Math.Ceiling(Math.Clamp((due - now).TotalMilliseconds, 0, TimeSpan.MillisecondsPerDay));
-            _timer.Change(TimeSpan.FromMilliseconds(wait), Timeout.InfiniteTimeSpan);
-        }
-        else
-        {
-            _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-        }
-    }
+    
 
     private void Flush()
     {
         // The calls in this loop do not add outputs. If they cause inputs, these arrive later through the mailbox.
-        foreach (WriterOutput output in _core.Outputs)
+        foreach (WriterOutput output in _machine.Outputs)
         {
             switch (output)
             {
@@ -390,21 +361,21 @@ public sealed class StoreWriter : IAsyncDisposable
             }
         }
 
-        _core.Outputs.Clear();
+        _machine.Outputs.Clear();
     }
 
     // Posts the events of the log to the mailbox, in order.
     private sealed class Listener(StoreWriter writer) : ILogListener
     {
         public void StartedLeading(ulong term, ulong lastIndex) =>
-            Post(() => writer._core.StartedLeading(term, lastIndex, writer.ReadClock()));
+            Post(() => writer._machine.StartedLeading(term, lastIndex, writer.ReadClock()));
 
-        public void StoppedLeading(ulong term) => Post(() => writer._core.StoppedLeading(term));
+        public void StoppedLeading(ulong term) => Post(() => writer._machine.StoppedLeading(term));
 
         public void EntryCommitted(ulong index, ulong term, InternalRaftRequest? request) =>
-            Post(() => writer._core.EntryCommitted(index, term, request, writer.ReadClock()));
+            Post(() => writer._machine.EntryCommitted(index, term, request, writer.ReadClock()));
 
-        public void SnapshotInstalled(StoreView state) => Post(() => writer._core.SnapshotInstalled(state));
+        public void SnapshotInstalled(StoreView state) => Post(() => writer._machine.SnapshotInstalled(state));
 
         public void SnapshotRequested(Action<StoreView> callback) => Post(() => callback(writer.Committed));
 

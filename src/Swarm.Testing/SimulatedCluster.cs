@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
@@ -19,7 +20,7 @@ namespace Swarm.Testing;
 
 /// <summary>
 /// A complete cluster in one thread with simulated time. It has one manager and any number of workers, which run the same code as real nodes.
-/// Tests can crash workers and cut links. The same seed gives the same run. Not thread-safe.
+/// Tests can crash nodes and cut links. The same seed gives the same run. Not thread-safe.
 /// </summary>
 public sealed class SimulatedCluster
 {
@@ -34,6 +35,7 @@ public sealed class SimulatedCluster
     private readonly CertificateIssuer _issuer;
     private readonly Mailbox _operator;
     private readonly Mailbox _supervisor;
+private SwarmManager _manager = null!;
 
     /// <summary>Creates a cluster. <see cref="Start"/> starts its nodes.</summary>
     /// <param name="options">The options; null for the defaults.</param>
@@ -54,7 +56,7 @@ public sealed class SimulatedCluster
         _supervisor = Loop.AddHost("supervisor").Create("supervisor");
         for (int i = 0; i <= _options.Workers; i++)
         {
-            _nodes.Add(new SimulatedClusterNode(i));
+            _nodes.Add(new SimulatedClusterNode(i, _seeds.NextUInt64()));
         }
     }
 
@@ -74,12 +76,12 @@ public sealed class SimulatedCluster
     public SimulatedClusterNode Manager => _nodes[0];
 
     /// <summary>Gets the committed state of the cluster.</summary>
-    public StoreView State => Manager.Node!.Manager!.Writer.Committed;
+    public StoreView State => _manager.Writer.Committed;
 
     /// <summary>Gets the counters of the manager's writer.</summary>
-    internal WriterCounters Counters => Manager.Node!.Manager!.Writer.Counters;
+    internal WriterCounters Counters => _manager.Writer.Counters;
 
-    /// <summary>Gets a client of the manager. Use <see cref="Call{T}"/> for its calls, because they need simulated time.</summary>
+    /// <summary>Gets a client of the manager, which is replaced when the manager restarts. Use <see cref="Call{T}"/> for its calls, because they need simulated time.</summary>
     public SwarmClient Client { get; private set; } = null!;
 
     /// <summary>Starts the manager and the workers, and runs the simulation until all nodes are READY. The network has no faults during the
@@ -87,16 +89,10 @@ public sealed class SimulatedCluster
     /// <exception cref="InvalidOperationException">The nodes were not READY within 10 minutes of simulated time.</exception>
     public void Start()
     {
-        StartNode(Manager, join: false);
-        IRpcConnection control = _rpcNetwork
-            .AddHost(Manager.Name, _operator)
-            .CreateConnector(RpcTrust.Mutual(Manager.Node!.Credentials))
-            .Connect(Manager.Address, SwarmRoleNames.Manager);
-        Client = new SwarmClient(control.Invoker, _operator.Time);
-        Call(() => Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)); // Succeeds when the cluster exists.
+        StartManager();
         foreach (SimulatedClusterNode worker in _nodes.Skip(1))
         {
-            StartNode(worker, join: true);
+            StartWorker(worker);
         }
 
         Require(
@@ -113,37 +109,48 @@ public sealed class SimulatedCluster
     /// <returns>The new node.</returns>
     public SimulatedClusterNode AddWorker()
     {
-        var node = new SimulatedClusterNode(_nodes.Count);
+        var node = new SimulatedClusterNode(_nodes.Count, _seeds.NextUInt64());
         _nodes.Add(node);
-        StartNode(node, join: true);
+StartWorker(node);
         return node;
     }
 
-    /// <summary>Crashes a worker. Its in-process tasks end, and its disk keeps its content.</summary>
-    /// <param name="node">A running worker.</param>
-    /// <exception cref="InvalidOperationException">The node is the manager, or it does not run.</exception>
-    public void Crash(SimulatedClusterNode node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        if (node == Manager || !node.IsUp)
-        {
-            throw new InvalidOperationException(
-                $"{node.Name} cannot crash. It is the manager, which has its state only in memory, or it does not run."
-            );
-        }
+    /// <summary>Cuts the power of a node. Its in-process tasks end. A manager can lose the entries that it has not committed yet.</summary>
+/// <param name="node">A running node.</param>
+/// <exception cref="InvalidOperationException">The node does not run.</exception>
+public void Crash(SimulatedClusterNode node)
+{
+ArgumentNullException.ThrowIfNull(node);
+if (!node.IsUp)
+{
+throw new InvalidOperationException($"{node.Name} cannot crash, because it does not run.");
+}
 
-        node.Host!.Crash();
-        _rpcNetwork.Crash(node.Name);
-        Workload.Crash(node.Name);
-    }
+if (node == Manager)
+{
+CountInterruptedWrites();
+}
 
-    /// <summary>Starts a crashed worker again. The worker uses the content of its disk.</summary>
-    /// <param name="node">A crashed worker.</param>
-    public void Restart(SimulatedClusterNode node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        StartNode(node, join: true);
-    }
+node.Host!.Crash();
+node.Disk.CutPower();
+_rpcNetwork.Crash(node.Name);
+Workload.Crash(node.Name);
+}
+
+/// <summary>Starts a crashed node again, with the content of its disk. For the manager, runs the simulation until it leads.</summary>
+/// <param name="node">A crashed node.</param>
+public void Restart(SimulatedClusterNode node)
+{
+ArgumentNullException.ThrowIfNull(node);
+if (node == Manager)
+{
+StartManager();
+}
+else
+{
+StartWorker(node);
+}
+}
 
     /// <summary>Starts a call and runs the simulation until the call is complete.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
@@ -156,32 +163,20 @@ public sealed class SimulatedCluster
     public void Call(Func<Task> call) => Loop.Run(_operator, call, CallTimeout);
 
     /// <summary>
-    /// Schedules that the manager loses its leadership. Shortly after that, it becomes the leader again. Some of the entries in flight are
-    /// lost. Others are committed later, after their callers have received <see cref="SwarmErrorCode.OutcomeUnknown"/>.
-    /// </summary>
-    /// <param name="after">The simulated time until the manager loses its leadership.</param>
-    /// <exception cref="InvalidOperationException"><see cref="SimulatedClusterOptions.Log"/> is null.</exception>
-    public void LoseLeadership(TimeSpan after)
-    {
-        FaultyProposer log = Manager.Log
-            ?? throw new InvalidOperationException(
-                "The manager cannot lose its leadership with the default log. Set SimulatedClusterOptions.Log."
-            );
-        _supervisor.Post(async () =>
-        {
-            await Task.Delay(after, _supervisor.Time);
-            log.LoseLeadership();
-        });
-    }
+    /// Schedules that the manager loses its leadership. Shortly after that, it becomes the leader again. Entries in flight can be
+/// committed after their callers have received <see cref="SwarmErrorCode.OutcomeUnknown"/>.
+/// </summary>
+/// <param name="after">The simulated time until the manager loses its leadership.</param>
+public void LoseLeadership(TimeSpan after) =>
+_supervisor.Post(async () =>
+{
+await Task.Delay(after, _supervisor.Time);
+CountInterruptedWrites();
+_manager.Consensus.StepDown();
+});
 
-    /// <summary>Gets how often the manager lost its leadership.</summary>
-    public int TermsEnded => Manager.Log?.TermsEnded ?? 0;
-
-    /// <summary>Gets the number of entries that were proposed but lost when their term ended.</summary>
-    public int EntriesLost => Manager.Log?.EntriesLost ?? 0;
-
-    /// <summary>Gets the number of entries that were committed after their term had ended.</summary>
-    public int EntriesCommittedLate => Manager.Log?.EntriesCommittedLate ?? 0;
+/// <summary>Gets how often the manager crashed or lost its leadership while it was writing.</summary>
+public int InterruptedWrites { get; private set; }
 
     /// <summary>
     /// Checks whether the cluster is converged. Then each service has all its tasks running, the manager knows them as RUNNING, and no
@@ -218,8 +213,46 @@ public sealed class SimulatedCluster
         }
     }
 
-    private void StartNode(SimulatedClusterNode node, bool join)
-    {
+    private void CountInterruptedWrites()
+{
+if (!Counters.IsIdle)
+{
+InterruptedWrites++;
+}
+}
+
+private void StartManager()
+{
+Task started = StartNode(Manager, join: false);
+Manager.Disk.Fault = DelayLog;
+Require(Loop.RunUntil(() => started.IsCompleted, CallTimeout), "the manager starts");
+started.GetAwaiter().GetResult();
+_manager = Manager.Node!.Manager!;
+
+IRpcConnection control = _rpcNetwork.AddHost(Manager.Name, _operator).CreateConnector(RpcTrust.Mutual(Manager.Node.Credentials)).Connect(Manager.Address, SwarmRoleNames.Manager);
+Client = new SwarmClient(control.Invoker, _operator.Time);
+Require(Loop.RunUntil(() => _manager.Writer.IsLeading, CallTimeout), "the manager leads");
+}
+
+private void StartWorker(SimulatedClusterNode node)
+{
+Task started = StartNode(node, join: true);
+RestartIfStartFails(node, node.Host!, started);
+}
+
+// Only the thread of the log waits for the disk. The result is an error number, so 0 means success.
+private int DelayLog(DiskOperation operation, string path, long offset)
+{
+bool isLog = SynchronizationContext.Current is Mailbox mailbox && mailbox.Name == $"{Manager.Name}/raft-log";
+if (isLog && operation == DiskOperation.Flush && _options.MaxCommitDelay > TimeSpan.Zero)
+{
+Manager.Host!.BlockMailbox(_seeds.NextTimeSpan(TimeSpan.FromTicks(1), _options.MaxCommitDelay));
+}
+
+return 0;
+}
+
+private Task StartNode(SimulatedClusterNode node, bool join) {
         SimulatedHost host = Loop.AddHost(
             node.Name,
             join ? _seeds.NextTimeSpan(-_options.MaxClockOffset, _options.MaxClockOffset) : TimeSpan.Zero
@@ -252,9 +285,12 @@ public sealed class SimulatedCluster
                 Mailboxes = host,
                 Ids = new SeededIdGenerator(_seeds.Fork()),
                 Seed = _seeds.NextUInt64(),
-                Proposer = _options.Log is { } faults
-                    ? mailbox => Manager.Log = new FaultyProposer(mailbox, _seeds.NextUInt64(), faults)
-                    : null,
+                ManagerState = new ManagerStateDirectory("/state", node.Disk)
+{
+LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = 64 * 1024 },
+},
+// The only manager sends no heartbeats. Fewer ticks make hours of simulated time cheap.
+Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
                 Manager = new SwarmManagerOptions
                 {
                     Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
@@ -264,16 +300,7 @@ public sealed class SimulatedCluster
                 Loggers = _loggers,
             }
         );
-        Task started = node.Node.StartAsync();
-        if (node == Manager)
-        {
-            Require(Loop.RunUntil(() => started.IsCompleted, CallTimeout), "the manager starts");
-            started.GetAwaiter().GetResult();
-        }
-        else
-        {
-            RestartIfStartFails(node, host, started);
-        }
+        return node.Node.StartAsync();
     }
 
     // Restarts a worker that could not reach its manager, as a service manager such as systemd does. Any other error at the start fails the
@@ -292,7 +319,7 @@ public sealed class SimulatedCluster
                 }
             });
 
-    private async void RestartAsync(SimulatedClusterNode node, SimulatedHost failed)
+    private async Task RestartAsync(SimulatedClusterNode node, SimulatedHost failed)
     {
         if (node.Host == failed && node.IsUp)
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
 using Swarm.Agent;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
@@ -9,8 +10,8 @@ namespace Swarm.Testing;
 /// <summary>A node of a <see cref="SimulatedCluster"/>, with the data that survives a crash.</summary>
 public sealed class SimulatedClusterNode
 {
-    internal SimulatedClusterNode(int index)
-    {
+    internal SimulatedClusterNode(int index, ulong seed) {
+Disk = new SimulatedDisk(seed);
         Name = $"node-{index + 1}";
         Address = $"10.0.{index / 250}.{(index % 250) + 1}:4242";
     }
@@ -34,5 +35,5 @@ public sealed class SimulatedClusterNode
 
     internal InMemoryTaskStateStore Tasks { get; } = new();
 
-    internal FaultyProposer? Log { get; set; }
+    internal SimulatedDisk Disk { get; }
 }

@@ -18,9 +18,9 @@ public sealed class SimulatedClusterOptions
     /// <value>Default: delays of 0.1 to 5 ms, no losses.</value>
     public SimulatedNetworkOptions Network { get; set; } = new();
 
-    /// <summary>The faults of the manager's log. <see cref="SimulatedCluster.LoseLeadership"/> needs this option.</summary>
-    /// <value>Default: null. Then the log commits all entries at once.</value>
-    public FaultyProposerOptions? Log { get; set; }
+    /// <summary>The maximum time that the disk of the manager is busy after a write. Later writes wait in the meantime.</summary>
+/// <value>Default: 0.</value>
+public TimeSpan MaxCommitDelay { get; set; }
 
     /// <summary>
     /// The maximum difference between the clock of a worker and the clock of the manager, in both directions. Each start of a worker selects a

@@ -13,7 +13,7 @@ namespace Swarm.Architecture.Tests;
 internal sealed class LeadingManager : IAsyncDisposable
 {
     private readonly string _directory;
-    private readonly ManagerKeys _keys;
+    
     private readonly ManagerConsensus _consensus;
 
     private LeadingManager()
@@ -24,19 +24,8 @@ internal sealed class LeadingManager : IAsyncDisposable
         var bootstrap = ClusterBootstrap.Create(issuer, ids, TimeProvider.System);
         _directory = Directory.CreateTempSubdirectory("swarm-wire").FullName;
         var state = new ManagerStateDirectory(_directory);
-        _keys = state.OpenKeys(null);
-        ManagerDisk disk = state.CreateCluster(
-            _keys,
-            bootstrap.ClusterId,
-            new RaftMember
-            {
-                RaftId = 1,
-                NodeId = bootstrap.Node.NodeId,
-                Addr = "127.0.0.1:4242",
-            }
-        );
         var connector = new GrpcConnector(RpcTrust.Mutual(new NodeCredentialsSource(bootstrap.Node)));
-        _consensus = new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed: 1);
+        _consensus = ManagerConsensus.CreateCluster(state, bootstrap, "127.0.0.1:4242", connector, mailboxes, seed: 1);
         Manager = new SwarmManager(
             new SwarmManagerOptions { AdvertiseAddress = "127.0.0.1:4242" },
             _consensus,
@@ -70,7 +59,7 @@ internal sealed class LeadingManager : IAsyncDisposable
     {
         await Manager.DisposeAsync();
         await _consensus.DisposeAsync();
-        _keys.Dispose();
+        
         Directory.Delete(_directory, recursive: true);
     }
 

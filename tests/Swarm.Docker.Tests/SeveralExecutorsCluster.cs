@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
 using System.Collections.Concurrent;
 using Docker.DotNet;
 using Docker.DotNet.Models;
@@ -40,8 +41,12 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
             o.Hostname = name;
             o.StateDirectory = Path.Combine(_home, name);
             o.Listen = _manager;
-            o.JoinFile = Path.Combine(_home, "cluster.join");
-            o.FirstNode = "one";
+            if (name != "one")
+{
+o.JoinAddress = _manager;
+o.JoinToken = _hosts[0].Services.GetRequiredService<SwarmNode>().Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
+}
+
         });
         foreach (string runtime in runtimes)
         {

@@ -9,11 +9,11 @@ public sealed class EmbeddingDocumentTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Fact]
-    public async Task DeclaredCluster_StartedTwice_RunsItsServiceEachTimeAndEnds()
+    public async Task FirstNode_StartedTwice_RunsItsServiceEachTimeAndEnds()
     {
-        string joinFile = Path.Combine(_home, "shared", "cluster.join");
-        string[] first = await RunAsync(joinFile);
-        string[] again = await RunAsync(joinFile);
+        
+        string[] first = await RunAsync();
+        string[] again = await RunAsync();
 
         Assert.All([first, again], lines =>
             Assert.Equal(
@@ -22,11 +22,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             )
         );
         Assert.NotEqual(first[0], again[0]);
-        Assert.Contains(
-            "token SWMTKN-1-",
-            await File.ReadAllTextAsync(joinFile, TestContext.Current.CancellationToken),
-            StringComparison.Ordinal
-        );
+        
     }
 
     [Theory]
@@ -45,14 +41,13 @@ public sealed class EmbeddingDocumentTests : IDisposable
         Assert.Equal(expected, printed.Trim());
     }
 
-    private async Task<string[]> RunAsync(string joinFile)
+    private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(
             "docs/embedding.md",
             "AddWork<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
-            ("/var/lib/app/node", Path.Combine(_home, "node")),
-            ("/run/shared/cluster.join", joinFile)
+            ("/var/lib/app/node", Path.Combine(_home, "node"))
         );
         return printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -192,6 +195,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         var services = new ServiceCollection();
         services.AddLogging();
         services.AddSingleton<INodeIdentityStore>(identity);
+services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)));
         services.AddSingleton<Agent.ITaskStateStore, Agent.InMemoryTaskStateStore>();
         services
             .AddSwarmNode(o =>
@@ -213,47 +217,51 @@ public sealed class AddSwarmNodeTests : IDisposable
     [InlineData("list")]
     [InlineData("DNS")]
     [InlineData("own")]
-    public async Task DeclaredCluster_ManagersFoundInThisWay_TokenFromAVault_SecondHostJoins(string way)
-    {
-        CancellationToken cancellation = TestContext.Current.CancellationToken;
-        string address = FreeAddress();
-        var vault = new Vault();
-        IHost Declared(string name) =>
-            Build(
-                o =>
-                {
-                    o.Hostname = name;
-                    o.Listen = address;
-                    o.FirstNode = "one";
-                },
-                name,
-                more: node =>
-                {
-                    node.Services.AddSingleton<IJoinTokenPublisher>(vault);
-                    node.UseJoinTokens(_ => vault);
-                    _ = way switch
-                    {
-                        "list" => node.UseManagers(address),
-                        "DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
-                        _ => node.UseManagerDiscovery(services => new OwnDiscovery(
-                            services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value
-                        )),
-                    };
-                }
-            );
-        using IHost first = Declared("one");
-        using IHost second = Declared("two");
+    public async Task Discovery_OfThisKind_FindsTheManager(string way)
+{
+string address = FreeAddress();
+using IHost host = Build(o => o.Listen = address, "one", more: node => _ = way switch
+{
+"list" => node.UseManagers(address),
+"DNS" => node.UseManagersFromDns("localhost", IPEndPoint.Parse(address).Port),
+_ => node.UseManagerDiscovery(services => new OwnDiscovery(services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value)),
+});
 
-        await first.StartAsync(cancellation);
-        await second.StartAsync(cancellation);
+IManagerDiscovery discovery = host.Services.GetRequiredService<IManagerDiscovery>();
 
-        SwarmNode made = first.Services.GetRequiredService<SwarmNode>();
-        SwarmNode joined = second.Services.GetRequiredService<SwarmNode>();
-        Assert.Equal((NodeRole.Manager, NodeRole.Worker), (made.Role, joined.Role));
-        Assert.Equal(made.ClusterId, joined.ClusterId);
-        await second.StopAsync(cancellation);
-        await first.StopAsync(cancellation);
-    }
+Assert.Contains(address, await discovery.GetManagersAsync(TestContext.Current.CancellationToken));
+}
+
+[Fact]
+public async Task BackgroundPart_Throws_NodeStopsItsPartsAndIsUnhealthy_ApplicationContinues()
+{
+using var log = new NodeKit();
+using IHost host = Build(o => o.Listen = FreeAddress(), "one", more: node => node.Services.AddSingleton<ILoggerProvider>(log));
+await host.StartAsync(TestContext.Current.CancellationToken);
+SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
+
+host.Services.GetRequiredService<IMailboxFactory>().Create("defect").Post(new Action(static () => throw new FormatException("a bug")));
+
+await Eventually.TrueAsync(() => node.Status.Phase == SwarmNodePhase.Stopped || node.Status.State == SwarmNodeState.Failed);
+await log.LineAsync("Critical: unexpected error in the part 'defect'");
+HealthCheckResult health = SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy);
+Assert.Equal(HealthStatus.Unhealthy, health.Status);
+Assert.Contains("a bug", health.Description, StringComparison.Ordinal);
+Assert.Null(node.Manager);
+Assert.False(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
+await host.StopAsync(TestContext.Current.CancellationToken);
+}
+
+[Fact]
+public void TwoNodes_OnOneStateDirectory_TheSecondIsRejected()
+{
+var issuer = new OperatingSystemCertificateIssuer();
+using var first = new NodeStateDirectory(_temporary.At("state"), issuer);
+
+SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), issuer));
+
+Assert.Contains("in use by another node", e.Message, StringComparison.Ordinal);
+}
 
     [Fact]
     public async Task TwoHosts_OverMutualTls_RunAService_AndStopCleanly()
@@ -321,18 +329,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         }
     }
 
-    private sealed class Vault : IJoinTokenProvider, IJoinTokenPublisher
-    {
-        private volatile string? _token;
-
-        public ValueTask<string?> GetTokenAsync(CancellationToken cancellationToken = default) => new(_token);
-
-        public ValueTask PublishAsync(string token, IReadOnlyList<string> managers, CancellationToken cancellationToken = default)
-        {
-            _token = token;
-            return ValueTask.CompletedTask;
-        }
-    }
+    
 
     private sealed class OwnDiscovery(SwarmNodeOptions options) : IManagerDiscovery
     {

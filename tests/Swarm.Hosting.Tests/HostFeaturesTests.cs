@@ -192,7 +192,12 @@ public sealed class HostFeaturesTests : IDisposable
     {
         HostApplicationBuilder builder = Builder();
         Node(builder, _ => { });
-        builder.Services.Configure<SwarmNodeOptions>(o => (o.JoinFile, o.FirstNode) = (_temporary.At("cluster.join"), "another-node"));
+        builder.Services.Configure<SwarmNodeOptions>(o =>
+{
+o.Listen = AddSwarmNodeTests.FreeAddress();
+o.Peers = [o.Listen, AddSwarmNodeTests.FreeAddress()];
+o.Secret = PeersTests.Secret;
+});
         using IHost host = builder.Build();
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
         IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();

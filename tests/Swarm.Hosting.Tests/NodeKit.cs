@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Logging;
@@ -21,6 +23,9 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
     private readonly TestClusterMailboxes _mailboxes;
     private readonly ILoggerFactory _loggers;
 
+// A node that starts again with its identity also has its disk.
+private readonly ConcurrentDictionary<INodeIdentityStore, SimulatedDisk> _disks = new();
+
     public NodeKit()
     {
         Time.SetUtcNow(new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero));
@@ -40,7 +45,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
         SwarmNodeOptions options,
         ITaskStateStore? tasks = null,
         Func<INodeTransport, INodeTransport>? transport = null,
-        IJoinTokenProvider? tokens = null,
+        
         IManagerDiscovery? discovery = null,
         string? host = null,
         IReadOnlyList<IExecutor>? executors = null,
@@ -65,8 +70,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
                 Loggers = _loggers,
                 Discovery = discovery,
                 Network = new MachineNetwork { Resolve = resolve ?? Dns.GetHostAddressesAsync },
-                JoinTokens = tokens,
-                TokenPublisher = tokens as IJoinTokenPublisher,
+                ManagerState = new ManagerStateDirectory("/state", _disks.GetOrAdd(identity, static _ => new SimulatedDisk(1))),
             }
         );
     }
@@ -123,5 +127,5 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
         Func<TState, Exception?, string> formatter
     ) => Lines.Enqueue($"{logLevel}: {formatter(state, exception)}");
 
-    public void Dispose() { }
+    public void Dispose() => _mailboxes.ThrowIfFailed();
 }

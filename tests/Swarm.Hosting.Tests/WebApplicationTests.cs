@@ -15,7 +15,8 @@ namespace Swarm.Hosting.Tests;
 public sealed class WebApplicationTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
-    private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
+    private readonly string[] _peers = [AddSwarmNodeTests.FreeAddress(), AddSwarmNodeTests.FreeAddress()];
+private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
 
     public void Dispose()
     {
@@ -29,7 +30,7 @@ public sealed class WebApplicationTests : IDisposable
         (WebApplication app, string url) = Build("two");
         Task run = app.RunAsync();
 
-        await RespondsAsync($"{url}/health", "Unhealthy\nwaiting for the cluster that node 'one' creates: there is no join token in ");
+        await RespondsAsync($"{url}/health", "Unhealthy\nmissing peers");
         Assert.Equal("Unhealthy", await GetAsync($"{url}/public"));
         app.Lifetime.StopApplication();
 
@@ -43,7 +44,7 @@ public sealed class WebApplicationTests : IDisposable
         await using (two)
         {
             Task start = two.StartAsync();
-            await RespondsAsync($"{url}/health", "Unhealthy\nwaiting");
+            await RespondsAsync($"{url}/health", "Unhealthy\nmissing peers");
             Assert.False(start.IsCompleted);
 
             await using WebApplication one = Build("one").App;
@@ -60,18 +61,17 @@ public sealed class WebApplicationTests : IDisposable
     [Fact]
     public async Task Start_NodeCannotJoin_ThrowsItsError()
     {
-        await File.WriteAllTextAsync(_temporary.At("cluster.join"), "token wrong\nmanager 127.0.0.1:1\n");
-        await using WebApplication app = Build("two").App;
+        await using WebApplication app = Build("two", timeout: TimeSpan.FromSeconds(1)).App;
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => app.StartAsync());
 
-        Assert.Contains("token", e.Message, StringComparison.Ordinal);
+        Assert.Contains("missing peers", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Start_NodeNeedsNoOtherMachine_LaterServicesFindItRunning()
     {
-        await using WebApplication app = Build("one").App;
+        await using WebApplication app = Build("alone").App;
 
         await app.StartAsync();
 
@@ -83,12 +83,12 @@ public sealed class WebApplicationTests : IDisposable
     public async Task Run_StopWhileANodeStartsAlone_IsNoError()
     {
         WebApplication? app = null;
-        app = Build("one", new StoppingLog(() => app!.Lifetime.StopApplication())).App;
+        app = Build("alone", new StoppingLog(() => app!.Lifetime.StopApplication())).App;
 
         await app.RunAsync().WaitAsync(TestLimits.Hang);
     }
 
-    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null)
+    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null, TimeSpan? timeout = null)
     {
         string url = $"http://{AddSwarmNodeTests.FreeAddress()}";
         WebApplicationBuilder builder = WebApplication.CreateBuilder();
@@ -99,8 +99,16 @@ public sealed class WebApplicationTests : IDisposable
             .Services.AddFixedIds()
             .AddSwarmNode(node =>
             {
-                (node.Hostname, node.StateDirectory, node.Listen) = (name, _temporary.At(name), AddSwarmNodeTests.FreeAddress());
-                (node.JoinFile, node.FirstNode) = (_temporary.At("cluster.join"), "one");
+                node.Hostname = name;
+node.StateDirectory = _temporary.At(name);
+node.Listen = _peers[name == "one" ? 0 : 1];
+node.ClusterTimeout = timeout ?? Timeout.InfiniteTimeSpan;
+if (name != "alone")
+{
+node.Peers = _peers;
+node.Secret = PeersTests.Secret;
+node.Managers = 1;
+}
             })
             .UseInProcessExecutor(static _ => { });
         builder.Services.AddHostedService(static s => new LaterService(s.GetRequiredService<SwarmNode>()));

@@ -229,11 +229,11 @@ public sealed class ScalingTests
 
         string Page(string node)
         {
-            var core = new NodeRequestsCore(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+            var core = new NodeRequestsMachine(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
             core.StartLeading(cluster.State, default);
             core.SetScaledServices(new() { Services = { new ScaledService { MetricsPage = "http://queue/?token" } } });
             core.Follow(1, node, default);
-            return core.Outputs.Take().OfType<ReactorOutput.Send<NodeRequest>>().Single().Message.ScaledServices.Services[0].MetricsPage;
+            return core.Outputs.Take().OfType<MachineOutput.Send<NodeRequest>>().Single().Message.ScaledServices.Services[0].MetricsPage;
         }
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -26,7 +27,7 @@ internal sealed class GossipTransport : IAsyncDisposable
     private readonly Socket _udp;
     private readonly IPEndPoint _any;
     private readonly TcpListener _tcp;
-    private readonly ITimer _timer;
+    private readonly MailboxTimer _timer;
     private readonly DateTimeOffset _start;
     private readonly long _startStamp;
     private readonly CancellationTokenSource _stopping = new();
@@ -63,12 +64,7 @@ internal sealed class GossipTransport : IAsyncDisposable
         _startStamp = mailbox.Time.GetTimestamp();
         _any = new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, options.Port);
         (_tcp, _udp) = InMachine(() => Open(_any));
-        _timer = mailbox.Time.CreateTimer(
-            static state => ((GossipTransport)state!).OnTimer(),
-            this,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
+        _timer = new MailboxTimer(mailbox, () => Now, OnTimer);
         _receiving = Task.Run(ReceiveAsync);
         _accepting = Task.Run(AcceptAsync);
     }
@@ -107,7 +103,7 @@ internal sealed class GossipTransport : IAsyncDisposable
                     break;
                 case GossipOutput.Connect connect:
                     byte[] message = _cipher.EncryptStream(connect.Message.Span, CreateNonce());
-                    _ = Task.Run(() => ConnectAsync(connect, message));
+                    _mailbox.Observe(Task.Run(() => ConnectAsync(connect, message)));
                     break;
                 default:
                     _report(output);
@@ -115,13 +111,7 @@ internal sealed class GossipTransport : IAsyncDisposable
             }
         }
 
-        TimeSpan wait = Machine.NextTimer is { } next ? next - Now : Timeout.InfiniteTimeSpan;
-        _timer.Change(
-            wait == Timeout.InfiniteTimeSpan
-                ? wait
-                : TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(wait.TotalMilliseconds, 0, 60_000))),
-            Timeout.InfiniteTimeSpan
-        );
+        _timer.Set(Machine.NextTimer);
     }
 
     public async ValueTask DisposeAsync()
@@ -131,9 +121,9 @@ internal sealed class GossipTransport : IAsyncDisposable
         _udp.Dispose();
         await _receiving;
         await _accepting;
-        await _timer.DisposeAsync();
         await _mailbox.InvokeAsync(() =>
-        {
+{
+_timer.Stop();
             _cipher.Dispose();
             return true;
         });
@@ -248,7 +238,7 @@ internal sealed class GossipTransport : IAsyncDisposable
                     continue;
                 }
 
-                _ = Task.Run(() => ServeAsync(socket));
+                _mailbox.Observe(Task.Run(() => ServeAsync(socket)));
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or InvalidOperationException)
             {

@@ -24,6 +24,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     private readonly ForeignEndpoints? _engines;
     private readonly SemaphoreSlim _reconciling = new(1);
     private readonly CancellationTokenSource _stop = new();
+    private volatile string[] _gossipFailures = [];
     private Task _maintenance = Task.CompletedTask;
 
     /// <summary>Creates the networks. Does not change the kernel.</summary>
@@ -56,11 +57,16 @@ internal sealed class MachineNetworks : IAsyncDisposable
         Traffic = new BalancerTraffic(_state, _worker, _networking, time);
         DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
         Containers = new ContainerHost(options, _state, _worker, _records.GetLinks, plugin, logger);
-        _engines = ForeignEndpoints.Create(
+        var mailboxes = new ThreadPoolMailboxFactory(time);
+mailboxes.UnhandledException += (_, e) =>
+{
+NetworksLog.GossipFailed(logger, e.Exception);
+_gossipFailures = [$"unexpected error in the gossip with Docker Engines: {e.Exception.Message}"];
+};
+_engines = ForeignEndpoints.Create(
             options.DockerGossip,
             options.StateDirectory,
-            OnEnginesChanged,
-            new ThreadPoolMailboxFactory(time),
+            OnEnginesChanged, mailboxes,
             loggers
         );
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
@@ -91,7 +97,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public ContainerHost Containers { get; }
 
     /// <summary>Gets what does not work now, one line for each error.</summary>
-    public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems];
+    public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems, .. _gossipFailures];
 
     /// <summary>Adds the drivers, the published ports that do not work, and the address of the node to a description.</summary>
     public void Describe(EngineDescription engine)

@@ -90,4 +90,7 @@ internal static partial class NetworksLog
         Message = "Removed the networks of a former node ({Owner}) from this machine, because this node uses the same addresses"
     )]
     public static partial void FormerRemoved(ILogger logger, string owner);
+
+[LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in the gossip with Docker Engines")]
+public static partial void GossipFailed(ILogger logger, Exception error);
 }

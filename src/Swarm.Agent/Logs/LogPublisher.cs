@@ -63,16 +63,16 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
                     _publications[open.SubscriptionId] = new Publication(connection);
                     break;
                 case LogsOutput.Read read when _publications.TryGetValue(read.SubscriptionId, out Publication? publication):
-                    mailbox.Post(() => Read(read, publication));
+                    mailbox.Post(() => ReadAsync(read, publication));
                     break;
                 case LogsOutput.Send send when _publications.TryGetValue(send.SubscriptionId, out Publication? publication):
-                    mailbox.Post(() => Send(send, publication));
+                    mailbox.Post(() => SendAsync(send, publication));
                     break;
                 case LogsOutput.Resume resume when _publications.TryGetValue(resume.SubscriptionId, out Publication? publication):
                     publication.Resume();
                     break;
                 case LogsOutput.Close close when _publications.Remove(close.SubscriptionId, out Publication? publication):
-                    mailbox.Post(() => Close(close, publication));
+                    mailbox.Post(() => CloseAsync(close, publication));
                     break;
                 default:
                     break;
@@ -80,7 +80,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
     }
 
-    private async void Read(LogsOutput.Read read, Publication publication)
+    private async Task ReadAsync(LogsOutput.Read read, Publication publication)
     {
         try
         {
@@ -123,7 +123,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         return isFull ? publication.WaitForSpaceAsync() : Task.CompletedTask;
     }
 
-    private async void Send(LogsOutput.Send send, Publication publication)
+    private async Task SendAsync(LogsOutput.Send send, Publication publication)
     {
         try
         {
@@ -146,7 +146,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
     }
 
-    private async void Close(LogsOutput.Close close, Publication publication)
+    private async Task CloseAsync(LogsOutput.Close close, Publication publication)
     {
         try
         {

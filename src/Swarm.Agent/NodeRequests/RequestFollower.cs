@@ -23,9 +23,9 @@ internal sealed partial class RequestFollower(
 )
 {
     /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
-    internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosed(connection, manager));
+    internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosedAsync(connection, manager));
 
-    private async void FollowUntilClosed(SessionConnection connection, string manager)
+    private async Task FollowUntilClosedAsync(SessionConnection connection, string manager)
     {
         load.Connect(connection);
         var delay = new StreamRetry(mailbox.Time, options.RetryDelay);

@@ -92,7 +92,7 @@ internal sealed partial class AgentNetworks
         // Starts in a separate mailbox turn. Then the settings of the node, which the session has just received, are already in the queue.
         if (_networks is not null)
         {
-            _mailbox.Post(() => FollowWhenConfigured(connection));
+            _mailbox.Post(() => FollowWhenConfiguredAsync(connection));
         }
     }
 
@@ -128,7 +128,7 @@ internal sealed partial class AgentNetworks
         }
     }
 
-    private async void FollowWhenConfigured(SessionConnection connection)
+    private async Task FollowWhenConfiguredAsync(SessionConnection connection)
     {
         await _networks!.Changes;
         if (!connection.Closed.IsCancellationRequested)

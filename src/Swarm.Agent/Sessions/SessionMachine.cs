@@ -269,12 +269,12 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
 
         string reason = ended.Status == StatusCode.OK ? $"the manager closed the {Name(ended.Part)}" : ended.Detail;
-        FailAttempt(ended.Part, ended.Status, reason, now);
+        FailAttempt(ended.Part, ended.Status, reason, now, ended.ErrorReason);
     }
 
-    private void FailAttempt(SessionPart part, StatusCode status, string reason, DateTimeOffset now)
-    {
-        if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
+    private void FailAttempt(SessionPart part, StatusCode status, string reason, DateTimeOffset now, string? errorReason = null)
+{
+if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
         {
             managers.ObserveFailure(manager);
             reason = reason.Contains(manager.Address, StringComparison.Ordinal) ? reason : $"manager {manager.Address}: {reason}";
@@ -291,7 +291,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;
         _retryAt = now + wait;
-        _outputs.Add(new SessionOutput.Lost(part, status, reason, wait));
+        _outputs.Add(new SessionOutput.Lost(part, status, reason, wait, errorReason));
     }
 
     private void CloseAttempt()

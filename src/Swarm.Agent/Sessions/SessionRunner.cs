@@ -144,13 +144,13 @@ internal sealed partial class SessionRunner
         switch (output)
         {
             case SessionOutput.ReadDescription:
-                Describe();
+                _mailbox.Observe(DescribeInBackgroundAsync());
                 break;
             case SessionOutput.Open open:
                 Open(open);
                 break;
             case SessionOutput.Close:
-                Close();
+                _mailbox.Observe(CloseAsync());
                 break;
             case SessionOutput.SendHeartbeat heartbeat:
                 Call(SessionPart.Heartbeat, connection => HeartbeatAsync(connection, heartbeat.SessionId));
@@ -168,7 +168,7 @@ internal sealed partial class SessionRunner
                 break;
             case SessionOutput.Lost lost:
                 LogLost(_logger, lost.Part, lost.Status, lost.Reason.TrimEnd('.'), lost.Wait.TotalSeconds);
-                _events.OnLost(lost.Status, lost.Reason);
+                _events.OnLost(lost);
                 break;
             default:
                 _events.OnChanged(output);
@@ -176,7 +176,7 @@ internal sealed partial class SessionRunner
         }
     }
 
-    private async void Describe()
+    private async Task DescribeInBackgroundAsync()
     {
         if (_isDescribing)
         {
@@ -205,7 +205,7 @@ internal sealed partial class SessionRunner
         Call(SessionPart.Session, connection => SessionAsync(connection, request));
     }
 
-    private async void Close()
+    private async Task CloseAsync()
     {
         if (_connection is { } connection)
         {
@@ -220,12 +220,12 @@ internal sealed partial class SessionRunner
     {
         if (_connection is { } connection)
         {
-            _mailbox.Post(() => Run(connection, part, call));
+            _mailbox.Post(() => RunAsync(connection, part, call));
         }
     }
 
     // All streams and calls of a session end here. The state machine is notified in every case.
-    private async void Run(SessionConnection connection, SessionPart part, Func<SessionConnection, Task<bool>> call)
+    private async Task RunAsync(SessionConnection connection, SessionPart part, Func<SessionConnection, Task<bool>> call)
     {
         if (connection.Closed.IsCancellationRequested)
         {
@@ -234,7 +234,8 @@ internal sealed partial class SessionRunner
 
         StatusCode status = StatusCode.OK;
         string detail = "";
-        try
+        string? errorReason = null;
+try
         {
             if (await call(connection))
             {
@@ -243,9 +244,11 @@ internal sealed partial class SessionRunner
         }
         catch (RpcException e)
         {
-            status = e.StatusCode;
-            detail = RpcErrors.ToSwarmException(e).Message;
-        }
+            SwarmException error = RpcErrors.ToSwarmException(e);
+status = e.StatusCode;
+detail = error.Message;
+errorReason = error.Reason;
+}
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             // A stream throws ObjectDisposedException if it is read after its connection was closed.
@@ -266,7 +269,7 @@ internal sealed partial class SessionRunner
 
         if (!connection.Closed.IsCancellationRequested)
         {
-            connection.PartEnded(part, status, detail);
+            connection.PartEnded(part, status, detail, errorReason);
         }
     }
 
@@ -336,7 +339,7 @@ internal interface ISessionEvents
     void OnClosed();
 
     /// <summary>The session failed, or could not be opened.</summary>
-    void OnLost(StatusCode status, string reason);
+    void OnLost(SessionOutput.Lost lost);
 
     /// <summary>The manager sent a changed node, manager list, root certificate or key.</summary>
     void OnChanged(SessionOutput output);

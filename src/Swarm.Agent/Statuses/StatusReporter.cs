@@ -12,12 +12,12 @@ using Swarm.Rpc;
 namespace Swarm.Agent.Statuses;
 
 /// <summary>
-/// The I/O adapter of <see cref="StatusReporterCore"/>. Sends the batches on the open session. Runs only in the agent's mailbox.
+/// The I/O adapter of <see cref="StatusReporterMachine"/>. Sends the batches on the open session. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class StatusReporter
 {
     private readonly SwarmAgentOptions _options;
-    private readonly StatusReporterCore _core;
+    private readonly StatusReporterMachine _machine;
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;
     private readonly MonotonicClock _clock;
@@ -31,7 +31,7 @@ internal sealed partial class StatusReporter
     internal StatusReporter(SwarmAgentOptions options, Mailbox mailbox, ILogger logger)
     {
         _options = options;
-        _core = new StatusReporterCore(SwarmAgentOptions.MaxStatusesPerReport);
+        _machine = new StatusReporterMachine(SwarmAgentOptions.MaxStatusesPerReport);
         _mailbox = mailbox;
         _logger = logger;
         _clock = new MonotonicClock(mailbox.Time);
@@ -40,25 +40,25 @@ internal sealed partial class StatusReporter
 
     internal void Set(string taskId, ClusterTaskStatus status)
     {
-        _core.Set(taskId, status);
+        _machine.Set(taskId, status);
         ScheduleSend();
     }
 
-    internal void Remove(string taskId) => _core.Remove(taskId);
+    internal void Remove(string taskId) => _machine.Remove(taskId);
 
     internal void SessionOpened(SessionConnection connection)
     {
         _connection = connection;
         _waitsForRetry = false;
         _retry.Set(null);
-        _core.SessionOpened();
+        _machine.SessionOpened();
         ScheduleSend();
     }
 
     internal void SessionLost()
     {
         _connection = null;
-        _core.SessionLost();
+        _machine.SessionLost();
         EndWait();
     }
 
@@ -66,7 +66,7 @@ internal sealed partial class StatusReporter
     /// <returns>Completes also when there is no session, or when reports still fail after <see cref="SwarmAgentOptions.RpcTimeout"/>.</returns>
     internal Task WhenAllReportedAsync()
     {
-        if (_connection is null || _core.IsAllReported)
+        if (_connection is null || _machine.IsAllReported)
         {
             return Task.CompletedTask;
         }
@@ -95,11 +95,11 @@ internal sealed partial class StatusReporter
     private void SendNext()
     {
         _isPosted = false;
-        if (_connection is { } connection && !_waitsForRetry && _core.TryTakeBatch() is { } batch)
+        if (_connection is { } connection && !_waitsForRetry && _machine.TryTakeBatch() is { } batch)
         {
-            Send(connection, batch);
+            _mailbox.Observe(SendAsync(connection, batch));
         }
-        else if (_core.IsAllReported)
+        else if (_machine.IsAllReported)
         {
             EndWait();
         }
@@ -117,7 +117,7 @@ internal sealed partial class StatusReporter
         ScheduleSend();
     }
 
-    private async void Send(SessionConnection connection, IReadOnlyList<(string TaskId, ClusterTaskStatus Status)> batch)
+    private async Task SendAsync(SessionConnection connection, IReadOnlyList<(string TaskId, ClusterTaskStatus Status)> batch)
     {
         var request = new UpdateTaskStatusRequest { SessionId = connection.SessionId };
         foreach ((string taskId, ClusterTaskStatus status) in batch)
@@ -151,10 +151,10 @@ internal sealed partial class StatusReporter
         switch (error?.StatusCode)
         {
             case null:
-                _core.BatchAcknowledged();
+                _machine.BatchAcknowledged();
                 break;
             case StatusCode.PermissionDenied:
-                if (_core.BatchRejected() is { } taskId)
+                if (_machine.BatchRejected() is { } taskId)
                 {
                     LogRejected(_logger, taskId, error.Status.Detail);
                 }
@@ -162,12 +162,12 @@ internal sealed partial class StatusReporter
                 break;
             case StatusCode.InvalidArgument or StatusCode.NotFound or StatusCode.Aborted:
                 // The manager no longer knows the session.
-                _core.BatchFailed();
+                _machine.BatchFailed();
                 connection.ReportFailed(error.Status);
                 return;
             default:
                 LogFailed(_logger, RpcErrors.ToSwarmException(error).Message);
-                _core.BatchFailed();
+                _machine.BatchFailed();
                 _waitsForRetry = true;
                 _retry.Set(_clock.Now + _options.RetryDelay);
                 if (_clock.Now - _waitingSince >= _options.RpcTimeout)

@@ -10,12 +10,12 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Manages one task of the node: asks <see cref="TaskManagerCore"/> for the next step, lets <see cref="TaskStepExecutor"/> execute it, and
+/// Manages one task of the node: asks <see cref="TaskManagerMachine"/> for the next step, lets <see cref="TaskStepExecutor"/> execute it, and
 /// repeats this until the task needs no further work. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed class TaskRunner
 {
-    private readonly TaskManagerCore _core;
+    private readonly TaskManagerMachine _machine;
     private readonly Func<ITaskController?> _createController;
     private readonly TaskStepExecutor _steps;
     private readonly Mailbox _mailbox;
@@ -26,7 +26,7 @@ internal sealed class TaskRunner
     private TaskCompletionSource? _ended;
 
     internal TaskRunner(
-        TaskManagerCore core,
+        TaskManagerMachine machine,
         Func<ITaskController?> createController,
         NodeDependencies node,
         StateWriter writer,
@@ -36,13 +36,13 @@ internal sealed class TaskRunner
         Action<TaskRunner> statusSaved
     )
     {
-        _core = core;
+        _machine = machine;
         _createController = createController;
         _mailbox = mailbox;
         ExecutorMailbox = executorMailbox;
         _clock = new MonotonicClock(mailbox.Time);
         _timer = new MailboxTimer(mailbox, () => _clock.Stamp, _signal.Set);
-        _steps = new TaskStepExecutor(core, node, writer, mailbox, executorMailbox, _clock, logger)
+        _steps = new TaskStepExecutor(machine, node, writer, mailbox, executorMailbox, _clock, logger)
         {
             StatusSaved = () => statusSaved(this),
         };
@@ -54,9 +54,9 @@ internal sealed class TaskRunner
     /// </summary>
     internal Func<bool> IsExecutorReady { get; init; } = static () => true;
 
-    internal string Id => _core.Task.Id;
+    internal string Id => _machine.Task.Id;
 
-    internal TaskManagerCore Core => _core;
+    internal TaskManagerMachine Machine => _machine;
 
     /// <summary>The state with which <see cref="TaskCounts"/> counts the task. Null if it does not count the task.</summary>
     internal Api.TaskState? CountedState { get; set; }
@@ -76,7 +76,7 @@ internal sealed class TaskRunner
     /// True if no executor has received the task yet. Then there is no work that must stop. The state PREPARING is on disk before the work
     /// starts.
     /// </summary>
-    internal bool HasNoWork => Controller is null && _core.Status.State < Api.TaskState.Preparing;
+    internal bool HasNoWork => Controller is null && _machine.Status.State < Api.TaskState.Preparing;
 
     internal ITaskLogSource? LogSource => Controller as ITaskLogSource;
 
@@ -89,10 +89,10 @@ internal sealed class TaskRunner
     internal void Start() => Completion = RunAsync();
 
     /// <summary>Applies a change to the state machine and wakes the loop.</summary>
-    internal void Update(Action<TaskManagerCore> change)
+    internal void Update(Action<TaskManagerMachine> change)
     {
-        change(_core);
-        if (_core.IsFinished)
+        change(_machine);
+        if (_machine.IsFinished)
         {
             _ended?.TrySetResult();
         }
@@ -116,7 +116,7 @@ internal sealed class TaskRunner
     /// </returns>
     internal Task WhenEndedAsync()
     {
-        if (_core.IsFinished)
+        if (_machine.IsFinished)
         {
             return Task.CompletedTask;
         }
@@ -135,10 +135,10 @@ internal sealed class TaskRunner
             notifier.StatusChanged += OnStatusChanged;
         }
 
-        while (!_stopping && _core.Next(_clock.Stamp) is { Kind: not TaskStepKind.Done } step)
+        while (!_stopping && _machine.Next(_clock.Stamp) is { Kind: not TaskStepKind.Done } step)
         {
             await (step.Kind == TaskStepKind.Wait ? WaitAsync(step.Until) : _steps.ExecuteAsync(step));
-            if (_core.IsFinished)
+            if (_machine.IsFinished)
             {
                 _ended?.TrySetResult();
             }
@@ -164,7 +164,7 @@ internal sealed class TaskRunner
         _steps.Controller = _stopping ? null : _createController();
         if (Controller is not null)
         {
-            _core.ControllerCreated();
+            _machine.ControllerCreated();
         }
     }
 
@@ -176,11 +176,11 @@ internal sealed class TaskRunner
         _timer.Set(null);
     }
 
-    private void OnStatusChanged(object? sender, EventArgs e) => _mailbox.Post(UpdateRuntimeStatus);
+    private void OnStatusChanged(object? sender, EventArgs e) => _mailbox.Post(UpdateRuntimeStatusAsync);
 
-    private async void UpdateRuntimeStatus()
+    private async Task UpdateRuntimeStatusAsync()
     {
         TaskRuntimeStatus runtimeStatus = await _steps.ReadRuntimeStatusAsync();
-        Update(core => core.Observe(runtimeStatus));
+        Update(machine => machine.Observe(runtimeStatus));
     }
 }

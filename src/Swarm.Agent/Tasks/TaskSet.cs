@@ -73,14 +73,14 @@ internal sealed partial class TaskSet
 
     /// <summary>The tasks that are assigned to this node, ordered by id.</summary>
     internal IEnumerable<ClusterTask> Assigned =>
-        _runners.Values.Where(static runner => !runner.Core.IsUnassigned).Select(static runner => runner.Core.Task);
+        _runners.Values.Where(static runner => !runner.Machine.IsUnassigned).Select(static runner => runner.Machine.Task);
 
     /// <summary>The tasks whose work runs, ordered by id.</summary>
-    internal IEnumerable<TaskRunner> Running => _runners.Values.Where(static runner => runner.Core.Status.State == TaskState.Running);
+    internal IEnumerable<TaskRunner> Running => _runners.Values.Where(static runner => runner.Machine.Status.State == TaskState.Running);
 
     /// <summary>Gets all tasks with their last observed status, ordered by id. Includes tasks that are still being cleaned up.</summary>
     internal IReadOnlyList<StoredTask> Snapshot() =>
-        [.. _runners.Values.Select(static runner => new StoredTask(runner.Core.Task, runner.Core.Status, !runner.Core.IsUnassigned))];
+        [.. _runners.Values.Select(static runner => new StoredTask(runner.Machine.Task, runner.Machine.Status, !runner.Machine.IsUnassigned))];
 
     /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
     /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
@@ -97,12 +97,12 @@ internal sealed partial class TaskSet
 
     /// <summary>Gets whether the work of a task has ended, or the task is unknown.</summary>
     /// <returns>True if the task writes no further output.</returns>
-    internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Core.HasEnded != false;
+    internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Machine.HasEnded != false;
 
     /// <summary>Gets whether a task can have files of a cluster volume open.</summary>
     internal bool IsUsingVolume(string volumeId) =>
         _runners.Values.Any(runner =>
-            runner.Core.Status.State is TaskState.Starting or TaskState.Running && runner.Core.Task.GetVolumes().Any(v => v.Id == volumeId)
+            runner.Machine.Status.State is TaskState.Starting or TaskState.Running && runner.Machine.Task.GetVolumes().Any(v => v.Id == volumeId)
         );
 
     /// <summary>Adds the tasks from the state store after a restart.</summary>
@@ -123,7 +123,7 @@ internal sealed partial class TaskSet
     {
         if (_runners.TryGetValue(task.Id, out TaskRunner? runner))
         {
-            runner.Update(core => core.Assign(task));
+            runner.Update(machine => machine.Assign(task));
         }
         else if (!_draining)
         {
@@ -140,7 +140,7 @@ internal sealed partial class TaskSet
         if (_runners.TryGetValue(taskId, out TaskRunner? runner))
         {
             Removed?.Invoke(taskId);
-            runner.Update(static core => core.Unassign());
+            runner.Update(static machine => machine.Unassign());
         }
     }
 
@@ -152,7 +152,7 @@ internal sealed partial class TaskSet
         if (!_dependenciesReceived)
         {
             _dependenciesReceived = true;
-            UpdateAll(static core => core.DependenciesReceived());
+            UpdateAll(static machine => machine.DependenciesReceived());
         }
     }
 
@@ -165,25 +165,25 @@ internal sealed partial class TaskSet
     /// </summary>
     /// <returns>
     /// Completes when the work of these tasks has ended and this is on disk. Does not wait longer for tasks whose executor does not respond
-    /// for <see cref="TaskManagerCore.MaxStopRetryTime"/>.
+    /// for <see cref="TaskManagerMachine.MaxStopRetryTime"/>.
     /// </returns>
     internal async Task DrainAsync()
     {
         _draining = true;
-        UpdateAll(static core => core.Drain());
+        UpdateAll(static machine => machine.Drain());
         var clock = new MonotonicClock(_mailbox.Time);
-        var timer = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static core => core.Terminate()));
+        var timer = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static machine => machine.Terminate()));
         timer.Set(clock.Now + _options.DrainTimeout);
 
         // An executor can also block without an error.
-        var end = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static core => core.Abandon()));
-        end.Set(clock.Now + _options.DrainTimeout + TaskManagerCore.MaxStopRetryTime);
-        foreach (TaskRunner runner in _runners.Values.Where(static runner => !runner.Core.OutlivesNode && !runner.HasNoWork).ToList())
+        var end = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateAll(static machine => machine.Abandon()));
+        end.Set(clock.Now + _options.DrainTimeout + TaskManagerMachine.MaxStopRetryTime);
+        foreach (TaskRunner runner in _runners.Values.Where(static runner => !runner.Machine.OutlivesNode && !runner.HasNoWork).ToList())
         {
             await runner.WhenEndedAsync();
-            if (runner.Core.IsAbandoned)
+            if (runner.Machine.IsAbandoned)
             {
-                LogAbandoned(_logger, runner.Id, runner.Core.Status.Err);
+                LogAbandoned(_logger, runner.Id, runner.Machine.Status.Err);
             }
         }
 
@@ -202,15 +202,15 @@ internal sealed partial class TaskSet
         List<TaskRunner> unwanted =
         [
             .. _runners.Values.Where(static runner =>
-                !runner.Core.IsAbandoned
+                !runner.Machine.IsAbandoned
                 && !runner.HasNoWork
-                && (runner.Core.IsUnassigned || runner.Core.Task.DesiredState == TaskState.Remove)
+                && (runner.Machine.IsUnassigned || runner.Machine.Task.DesiredState == TaskState.Remove)
             ),
         ];
         var clock = new MonotonicClock(_mailbox.Time);
         var timer = new MailboxTimer(_mailbox, () => clock.Now, () => unwanted.ForEach(static runner => runner.Detach()));
         timer.Set(clock.Now + _options.DrainTimeout);
-        unwanted.ForEach(static runner => runner.Update(static core => core.Unassign()));
+        unwanted.ForEach(static runner => runner.Update(static machine => machine.Unassign()));
         foreach (TaskRunner runner in unwanted)
         {
             await runner.Completion;
@@ -231,7 +231,7 @@ internal sealed partial class TaskSet
         }
     }
 
-    private void UpdateAll(Action<TaskManagerCore> change)
+    private void UpdateAll(Action<TaskManagerMachine> change)
     {
         foreach (TaskRunner runner in _runners.Values.ToList())
         {
@@ -241,20 +241,20 @@ internal sealed partial class TaskSet
 
     private void Add(StoredTask stored, bool isStored)
     {
-        var core = new TaskManagerCore(stored, isStored, _options.RetryDelay);
+        var machine = new TaskManagerMachine(stored, isStored, _options.RetryDelay);
         if (_dependenciesReceived)
         {
-            core.DependenciesReceived();
+            machine.DependenciesReceived();
         }
 
         if (_draining)
         {
-            core.Drain();
+            machine.Drain();
         }
 
         var runner = new TaskRunner(
-            core,
-            () => CreateController(core, stored),
+            machine,
+            () => CreateController(machine, stored),
             _dependencies,
             _writer,
             _mailbox,
@@ -266,8 +266,8 @@ internal sealed partial class TaskSet
             IsExecutorReady = () => IsReady(stored),
         };
         _runners.Add(stored.Task.Id, runner);
-        Count(runner, core.SavedStatus.State);
-        Run(runner);
+        Count(runner, machine.SavedStatus.State);
+        _mailbox.Observe(RunAsync(runner));
         if (!isStored && !runner.ControllerDecided.IsCompleted && !runner.HasNoWork)
         {
             // After the store was lost, this work can still run. If the store had only the other tasks, the next agent would end it.
@@ -276,18 +276,18 @@ internal sealed partial class TaskSet
     }
 
     // The method returns void on purpose: an exception here is a bug. It ends the process instead of being lost.
-    private async void Run(TaskRunner runner)
+    private async Task RunAsync(TaskRunner runner)
     {
         runner.Start();
         await runner.Completion;
-        if (!runner.Core.IsDeleted)
+        if (!runner.Machine.IsDeleted)
         {
             return;
         }
 
         _runners.Remove(runner.Id);
         Count(runner, null);
-        if (runner.Core.AssignedAgain is { } again)
+        if (runner.Machine.AssignedAgain is { } again)
         {
             var status = new ClusterTaskStatus
             {
@@ -334,7 +334,7 @@ internal sealed partial class TaskSet
         return false;
     }
 
-    private ITaskController? CreateController(TaskManagerCore core, StoredTask stored)
+    private ITaskController? CreateController(TaskManagerMachine machine, StoredTask stored)
     {
         ITaskController? controller = CreateController(
             stored.Status is null ? stored.Task : stored.Task.WithStatus(stored.Status),
@@ -343,7 +343,7 @@ internal sealed partial class TaskSet
         if (controller is null)
         {
             LogRejected(_logger, stored.Task.Id, rejection);
-            core.Reject(rejection, _mailbox.Time.GetUtcNow());
+            machine.Reject(rejection, _mailbox.Time.GetUtcNow());
         }
 
         return controller;
@@ -378,9 +378,9 @@ internal sealed partial class TaskSet
     // Reports the last saved state again, with the reason why the task does not continue.
     private void ReportWaiting(string taskId)
     {
-        if (_runners.TryGetValue(taskId, out TaskRunner? runner) && !runner.Core.IsUnassigned)
+        if (_runners.TryGetValue(taskId, out TaskRunner? runner) && !runner.Machine.IsUnassigned)
         {
-            StatusSaved?.Invoke(taskId, runner.Core.SavedStatus.WithErr(NodeProblems.WaitingPrefix + _writer.Problem));
+            StatusSaved?.Invoke(taskId, runner.Machine.SavedStatus.WithErr(NodeProblems.WaitingPrefix + _writer.Problem));
         }
     }
 
@@ -392,15 +392,15 @@ internal sealed partial class TaskSet
 
     private void OnStatusSaved(TaskRunner runner)
     {
-        Count(runner, runner.Core.SavedStatus.State);
-        if (runner.Core.HasEnded)
+        Count(runner, runner.Machine.SavedStatus.State);
+        if (runner.Machine.HasEnded)
         {
             Ended();
         }
 
-        if (!runner.Core.IsUnassigned)
+        if (!runner.Machine.IsUnassigned)
         {
-            StatusSaved?.Invoke(runner.Id, runner.Core.SavedStatus);
+            StatusSaved?.Invoke(runner.Id, runner.Machine.SavedStatus);
         }
     }
 

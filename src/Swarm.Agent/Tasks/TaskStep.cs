@@ -15,7 +15,7 @@ internal readonly record struct TaskStep(
     StoredTask? Value = null
 );
 
-/// <summary>The kinds of steps of <see cref="TaskManagerCore"/>.</summary>
+/// <summary>The kinds of steps of <see cref="TaskManagerMachine"/>.</summary>
 internal enum TaskStepKind
 {
     /// <summary>Wait for the next input, or until the given time.</summary>

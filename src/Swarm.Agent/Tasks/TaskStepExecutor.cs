@@ -14,7 +14,7 @@ namespace Swarm.Agent.Tasks;
 /// Executes the steps of one task: saves its state, and calls its controller and its networks. Runs only in the agent's mailbox, one step at
 /// a time. The code of the executor runs in another mailbox, because it can block.
 /// </summary>
-/// <param name="core">Receives the result of each step.</param>
+/// <param name="machine">Receives the result of each step.</param>
 /// <param name="node">The networks and the volumes of the node.</param>
 /// <param name="writer">Writes the state to disk.</param>
 /// <param name="mailbox">The agent's mailbox.</param>
@@ -22,7 +22,7 @@ namespace Swarm.Agent.Tasks;
 /// <param name="clock">The clock for the results.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class TaskStepExecutor(
-    TaskManagerCore core,
+    TaskManagerMachine machine,
     NodeDependencies node,
     StateWriter writer,
     Mailbox mailbox,
@@ -31,7 +31,7 @@ internal sealed class TaskStepExecutor(
     ILogger logger
 )
 {
-    private readonly RuntimeStatusReader _statusReader = new(core.Task.Id, logger);
+    private readonly RuntimeStatusReader _statusReader = new(machine.Task.Id, logger);
     private CancellationTokenSource? _callEnd;
     private TaskOperation _operation;
     private bool _isDraining;
@@ -46,7 +46,7 @@ internal sealed class TaskStepExecutor(
     /// <summary>Called after each status is on disk.</summary>
     public required Action StatusSaved { get; init; }
 
-    private string Id => core.Task.Id;
+    private string Id => machine.Task.Id;
 
     /// <summary>Executes a step of any kind except <see cref="TaskStepKind.Wait"/> and <see cref="TaskStepKind.Done"/>.</summary>
     public Task ExecuteAsync(TaskStep step) =>
@@ -65,7 +65,7 @@ internal sealed class TaskStepExecutor(
     /// <summary>Cancels the step in progress if the last change of the task made it useless.</summary>
     public void CancelIfObsolete()
     {
-        if (_callEnd is not null && !_isInterrupted && (_isDraining ? core.IsTerminating : core.ShouldCancel(_operation)))
+        if (_callEnd is not null && !_isInterrupted && (_isDraining ? machine.IsTerminating : machine.ShouldCancel(_operation)))
         {
             _isInterrupted = true;
             Cancel();
@@ -100,14 +100,14 @@ internal sealed class TaskStepExecutor(
     {
         if (await writer.WriteAsync(new TaskStateWrite(Id, value)))
         {
-            core.Saved(value);
+            machine.Saved(value);
             StatusSaved();
         }
     }
 
     private async Task UpdateAsync(ClusterTask task)
     {
-        core.Updated();
+        machine.Updated();
         if (await CallAsync(token => Controller!.UpdateAsync(task, token)) is { } error)
         {
             TaskRunnerLog.UpdateFailed(logger, Id, error.Message);
@@ -118,20 +118,20 @@ internal sealed class TaskStepExecutor(
     private async Task DrainAsync()
     {
         _isDraining = true;
-        if (await CallAsync(token => node.Networks.DrainAsync(core.Task, token)) is { } error and not OperationCanceledException)
+        if (await CallAsync(token => node.Networks.DrainAsync(machine.Task, token)) is { } error and not OperationCanceledException)
         {
             TaskRunnerLog.DrainFailed(logger, Id, error.Message);
         }
 
         _isDraining = false;
         _isInterrupted = false;
-        core.Drained();
+        machine.Drained();
     }
 
     private async Task OperateAsync(TaskOperation operation)
     {
         _operation = operation;
-        using Activity? activity = AgentMeter.Start(operation, core.Task);
+        using Activity? activity = AgentMeter.Start(operation, machine.Task);
         long started = mailbox.Time.GetTimestamp();
         TimeSpan stopDelay = operation is TaskOperation.Shutdown ? TakeStopDelay() : TimeSpan.Zero;
         Exception? error = await CallAsync(
@@ -168,7 +168,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.NotStopped(logger, Id, outcome.Error);
         }
 
-        core.Ended(outcome, wasInterrupted, runtimeStatus, clock.Stamp);
+        machine.Ended(outcome, wasInterrupted, runtimeStatus, clock.Stamp);
     }
 
     private async Task ReleaseAsync()
@@ -179,7 +179,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.ReleaseFailed(logger, Id, error.Message);
         }
 
-        core.ReleaseEnded(error is null, clock.Stamp);
+        machine.ReleaseEnded(error is null, clock.Stamp);
     }
 
     private async Task RemoveAsync()
@@ -191,30 +191,30 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.RemoveFailed(logger, Id, error.Message);
         }
 
-        core.RemoveEnded(error is null, clock.Stamp, TaskOutcome.From(TaskOperation.None, error).Kind is TaskOutcomeKind.Temporary);
+        machine.RemoveEnded(error is null, clock.Stamp, TaskOutcome.From(TaskOperation.None, error).Kind is TaskOutcomeKind.Temporary);
     }
 
     private async Task DeleteAsync()
     {
         if (await writer.WriteAsync(new TaskStateWrite(Id, null)))
         {
-            core.Deleted();
+            machine.Deleted();
         }
     }
 
     // After a restart of the machine, a prepared task must wait for its volumes again.
     private async Task CallWithVolumesAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
     {
-        await node.WhenVolumesAvailable(core.Task, cancellationToken);
+        await node.WhenVolumesAvailable(machine.Task, cancellationToken);
         await call(cancellationToken);
     }
 
     // Only the first attempt to stop running work is delayed.
     private TimeSpan TakeStopDelay()
     {
-        bool isDelayed = !_hasStopBegun && core.Status.State == Api.TaskState.Running;
+        bool isDelayed = !_hasStopBegun && machine.Status.State == Api.TaskState.Running;
         _hasStopBegun = true;
-        return isDelayed ? StopDelay.Get(core.Task) : TimeSpan.Zero;
+        return isDelayed ? StopDelay.Get(machine.Task) : TimeSpan.Zero;
     }
 
     // Runs in the mailbox for executors. The end of the time limit for draining cancels the delay.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
@@ -66,7 +67,7 @@ internal sealed partial class NodeVolumes
         timer.Stop();
     }
 
-    private async void Report()
+    private async Task ReportAsync()
     {
         if (_isReporting)
         {

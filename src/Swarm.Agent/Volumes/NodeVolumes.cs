@@ -108,7 +108,7 @@ internal sealed partial class NodeVolumes
 
         foreach (VolumeStep step in _machine.Next(IsUsed, _clock.Now))
         {
-            Run(step);
+            _mailbox.Observe(RunAsync(step));
         }
 
         _timer.Set(_machine.NextDue);
@@ -231,7 +231,7 @@ internal sealed partial class NodeVolumes
     }
 
     // The method returns void, because no caller waits for it. It reports every result to the state machine.
-    private async void Run(VolumeStep step)
+    private async Task RunAsync(VolumeStep step)
     {
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
         string error = await CallAsync(step.Volume.Driver?.Name ?? "", SwarmAgentOptions.VolumeCallTimeout, (plugin, token) =>
@@ -258,7 +258,7 @@ internal sealed partial class NodeVolumes
         if (isReleased)
         {
             _released.Add(step.Volume.Id);
-            Report();
+            _mailbox.Observe(ReportAsync());
         }
 
         SignalChange();

@@ -13,11 +13,16 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
     private const int MaxItemsPerRun = 256;
 
     private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _queue = new();
-    private int _scheduled;
+    private readonly Action<MailboxExceptionEventArgs> _onUnhandled;
+private int _scheduled;
 
     /// <summary>Creates an empty mailbox.</summary>
-    public ThreadPoolMailbox(string name, TimeProvider time)
-    {
+/// <param name="name">The name for logs and traces.</param>
+/// <param name="time">The clock.</param>
+/// <param name="onUnhandled">Receives each exception that a work item has not handled. The mailbox then runs its next item.</param>
+public ThreadPoolMailbox(string name, TimeProvider time, Action<MailboxExceptionEventArgs> onUnhandled)
+{
+_onUnhandled = onUnhandled;
         Name = name;
         Time = time;
     }
@@ -44,7 +49,7 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
         {
             for (int i = 0; i < MaxItemsPerRun && _queue.TryDequeue(out var item); i++)
             {
-                item.Work(item.State);
+                Run(item.Work, item.State);
             }
         }
         finally
@@ -59,7 +64,19 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
         }
     }
 
-    private void Schedule()
+    private void Run(SendOrPostCallback work, object? state)
+{
+try
+{
+work(state);
+}
+catch (Exception e)
+{
+_onUnhandled(new MailboxExceptionEventArgs(Name, e));
+}
+}
+
+private void Schedule()
     {
         if (Interlocked.CompareExchange(ref _scheduled, 1, 0) == 0)
         {

@@ -191,11 +191,7 @@ public static class SpecForm
         simple.BindOptions = Equals(mount.BindOptions, new Mount.Types.BindOptions()) ? null : mount.BindOptions;
         simple.VolumeOptions = Equals(mount.VolumeOptions, new Mount.Types.VolumeOptions()) ? null : mount.VolumeOptions;
         simple.TmpfsOptions = Equals(mount.TmpfsOptions, new Mount.Types.TmpfsOptions()) ? null : simple.TmpfsOptions;
-        if (simple.TmpfsOptions is { Mode: > 0xFFF } memory)
-        {
-            // Earlier versions of this project stored the sticky bit as in Go.
-            memory.Mode = (memory.Mode & 0x1FF) | 0x200;
-        }
+        
 
         return simple;
     }

@@ -123,7 +123,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         {
             if (!joining.IsCompleted)
             {
-                LogResultAsync(joining, manager);
+                _ = LogResultAsync(joining, manager);
                 throw EngineApiException.Unavailable(JoinContinues);
             }
 
@@ -330,7 +330,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
     }
 
     // The client no longer waits for this result.
-    private async void LogResultAsync(Task joining, string manager)
+    private async Task LogResultAsync(Task joining, string manager)
     {
         try
         {

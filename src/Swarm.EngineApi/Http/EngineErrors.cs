@@ -45,7 +45,7 @@ internal static class EngineErrors
                 StatusCode.FailedPrecondition,
                 $"network {network} is in use by {kind} {user}"
             ),
-            _ when error.Code == SwarmErrorCode.OutOfSequence || error.Message == LeaderForwarding.NoLeader => Create(
+            _ when error.Code == SwarmErrorCode.OutOfSequence || error.Reason == LeaderForwarding.NoLeaderReason => Create(
                 StatusCode.Unknown,
                 error.Message
             ),

@@ -51,7 +51,7 @@ internal sealed class CertificateRenewer(
     /// Gets the action that is called before a new root certificate is saved. A manager then replaces or deletes the key of the former
     /// root.
     /// </summary>
-    public Action<ByteString> RootReplacing { get; init; } = static _ => { };
+    public Action RootReplacing { get; init; } = static () => { };
 
     /// <summary>Gets the function that finds a replacement for a certificate that is not valid now, without the managers. It can return null.</summary>
     public Func<CancellationToken, Task<NodeCredentials?>> FindValid { get; init; } = static _ => Task.FromResult<NodeCredentials?>(null);
@@ -297,7 +297,7 @@ internal sealed class CertificateRenewer(
     {
         if (!renewed.RootPem.Equals(credentials.Current!.RootPem))
         {
-            RootReplacing(renewed.RootPem);
+            RootReplacing();
         }
 
         identity.Save(renewed);

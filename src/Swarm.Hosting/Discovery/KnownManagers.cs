@@ -113,10 +113,10 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
 
         // The node has lost or could not reach each known manager about once. The managers may have new addresses.
         _lostSessions = 0;
-        Rediscover(discovery, cancellationToken);
+        context.Mailbox.Observe(RediscoverAsync(discovery, cancellationToken));
     }
 
-    private async void Rediscover(IManagerDiscovery discovery, CancellationToken cancellationToken)
+    private async Task RediscoverAsync(IManagerDiscovery discovery, CancellationToken cancellationToken)
     {
         _isDiscovering = true;
         try

@@ -53,7 +53,13 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
     private static IEnumerable<string> Failures(SwarmNodeStatus status)
     {
-        if (status.Phase != SwarmNodePhase.Running)
+        if (status.UnhandledError.Length > 0)
+{
+yield return status.UnhandledError;
+yield break;
+}
+
+if (status.Phase != SwarmNodePhase.Running)
         {
             if (status.StateReason.Length == 0)
             {

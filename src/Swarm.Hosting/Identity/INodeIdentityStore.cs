@@ -70,15 +70,7 @@ public interface INodeIdentityStore
     /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
     void SaveAddresses(NodeAddressOptions? addresses) { }
 
-    /// <summary>
-    /// Loads the record of a declared cluster that this node created. It still exists if all other data of this store are lost.
-    /// </summary>
-    /// <returns>The record. Null if this node created no cluster, or if this store does not support records.</returns>
-    ClusterMarker? LoadClusterMarker() => null;
-
-    /// <summary>Saves the record of a declared cluster that this node creates.</summary>
-    /// <param name="clusterId">The id of the cluster.</param>
-    void SaveClusterMarker(string clusterId) { }
+    
 
     /// <summary>Deletes all stored data after the node has left its cluster.</summary>
     /// <exception cref="Swarm.Core.SwarmException">The data cannot be deleted.</exception>

@@ -13,7 +13,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     private NodeCredentials? _credentials;
     private CertificateKeyPair? _root;
     private IReadOnlyList<string> _managers = [];
-    private ClusterMarker? _marker;
+    
     private NodeAddressOptions? _addresses;
     private int _port;
 
@@ -50,11 +50,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     /// <inheritdoc/>
     public void SaveAddresses(NodeAddressOptions? addresses) => _addresses = addresses;
 
-    /// <inheritdoc/>
-    public ClusterMarker? LoadClusterMarker() => _marker;
-
-    /// <inheritdoc/>
-    public void SaveClusterMarker(string clusterId) => _marker = new ClusterMarker(clusterId, "memory");
+    
 
     /// <inheritdoc/>
     public void Clear()
@@ -62,7 +58,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
         _credentials = null;
         _root = null;
         _managers = [];
-        _marker = null;
+        
         _addresses = null;
         _port = 0;
     }

@@ -16,28 +16,21 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
     private ManagerKeys? _keys;
 
-    /// <summary>
-    /// Opens the keys, or creates them. Does nothing if they are open, or if the node cannot store the data of a manager.
-    /// </summary>
+    /// <summary>Opens the keys, or creates them. Does nothing if they are open.</summary>
     /// <exception cref="SwarmException">
     /// The manager is locked and the unlock key is missing or wrong, or the keys cannot be read.
     /// </exception>
-    public void Open()
-    {
-        if (_keys is null && context.Dependencies.ManagerState is { } state)
-        {
-            UnlockKey? unlock = context.UnlockKey.Length > 0 ? UnlockKey.Parse(context.UnlockKey) : null;
-            _keys = state.OpenKeys(unlock);
-            context.Dependencies.Identity.Protector = _keys.Protector;
-        }
-    }
+    public ManagerKeys Open()
+{
+if (_keys is null)
+{
+UnlockKey? unlock = context.UnlockKey.Length > 0 ? UnlockKey.Parse(context.UnlockKey) : null;
+_keys = context.Dependencies.ManagerState.OpenKeys(unlock);
+context.Dependencies.Identity.Protector = _keys.Protector;
+}
 
-    /// <summary>Gets the keys. Opens them first if necessary.</summary>
-    public ManagerKeys Require()
-    {
-        Open();
-        return _keys ?? throw new InvalidOperationException("this node cannot store the data of a manager");
-    }
+return _keys;
+}
 
     /// <summary>Closes the keys. The private key of the node is no longer encrypted when it is written.</summary>
     public void Close()
@@ -52,7 +45,9 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
     /// </summary>
     /// <param name="isNewlyLocked">True if the private key was on disk without encryption until now.</param>
     /// <param name="cancellationToken">Cancelled when the node stops. The next start then writes the private key.</param>
-    public async void Reprotect(bool isNewlyLocked, CancellationToken cancellationToken)
+    public void Reprotect(bool isNewlyLocked, CancellationToken cancellationToken) => context.Mailbox.Observe(ReprotectAsync(isNewlyLocked, cancellationToken));
+
+private async Task ReprotectAsync(bool isNewlyLocked, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested && _keys is not null)
         {
@@ -95,7 +90,7 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
         }
 
         context.Dependencies.Identity.RemoveRootKey();
-        context.Dependencies.ManagerState?.Remove();
+        context.Dependencies.ManagerState.Remove();
         Close();
     }
 }

@@ -68,7 +68,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <summary>Gets the absolute path of the directory.</summary>
     public string Path { get; }
 
-    private string MarkerFile => System.IO.Path.TrimEndingDirectorySeparator(Path) + ".cluster";
+    
 
     /// <summary>Gets the path of a file in the directory.</summary>
     /// <param name="name">The name of the file.</param>
@@ -152,25 +152,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         });
     }
 
-    /// <inheritdoc/>
-    /// <remarks>
-    /// The record is the file <c>DIRECTORY.cluster</c> next to the directory. So the node notices if the directory was emptied or lost.
-    /// </remarks>
-    public ClusterMarker? LoadClusterMarker() =>
-        Guard(MarkerFile, () =>
-            System.IO.File.Exists(MarkerFile) && System.IO.File.ReadAllText(MarkerFile).Trim() is { Length: > 0 } id
-                ? new ClusterMarker(id, MarkerFile)
-                : null
-        );
-
-    /// <inheritdoc/>
-    public void SaveClusterMarker(string clusterId)
-    {
-        if (LoadClusterMarker()?.ClusterId != clusterId)
-        {
-            Write(MarkerFile, [clusterId]);
-        }
-    }
+    
 
     /// <inheritdoc/>
     public void Clear()
@@ -181,7 +163,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             System.IO.File.Delete(File("managers"));
             System.IO.File.Delete(File("port"));
             System.IO.File.Delete(File("addresses"));
-            System.IO.File.Delete(MarkerFile);
+            
             return true;
         });
     }

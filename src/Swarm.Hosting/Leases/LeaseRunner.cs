@@ -131,13 +131,13 @@ internal sealed class LeaseRunner : IAsyncDisposable
         switch (output)
         {
             case LeaseOutput.Call call:
-                _mailbox.Post(() => Call(call));
+                _mailbox.Post(() => CallAsync(call));
                 break;
             case LeaseOutput.Start start:
                 LeaseLog.WorkStarts(_logger, start.Name, start.Term);
                 var run = new LeaderOnlyRun(_mailboxes, start.Name);
                 _runs.Add(start.Name, run);
-                _mailbox.Post(() => Run(run, new LeaderTerm(start.Name, start.Term)));
+                _mailbox.Post(() => RunInBackgroundAsync(run, new LeaderTerm(start.Name, start.Term)));
                 break;
             case LeaseOutput.Stop { IsShutdown: true } stop:
                 LeaseLog.WorkStops(_logger, stop.Name);
@@ -161,7 +161,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
         }
     }
 
-    private async void Run(LeaderOnlyRun run, LeaderTerm term)
+    private async Task RunInBackgroundAsync(LeaderOnlyRun run, LeaderTerm term)
     {
         Exception? error = await run.RunAsync(stop => _run(term, stop));
         if (error is not null)
@@ -173,7 +173,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
         Step(new LeaseInput.WorkEnded(term.Name, error is not null));
     }
 
-    private async void Call(LeaseOutput.Call call)
+    private async Task CallAsync(LeaseOutput.Call call)
     {
         LeaseInput result;
         try

@@ -124,7 +124,7 @@ internal sealed class AgentRunner(
         });
     }
 
-    void IAgentObserver.OnSessionLost(SwarmErrorCode code, string reason)
+    void IAgentObserver.OnSessionLost(SwarmException error)
     {
         if (!_hasManagers)
         {
@@ -132,7 +132,9 @@ internal sealed class AgentRunner(
             return;
         }
 
-        if (reason.Contains(NodeInstances.CopyMessage, StringComparison.Ordinal))
+        SwarmErrorCode code = error.Code;
+string reason = error.Message;
+if (error.Reason == NodeInstances.CopyReason)
         {
             Post(() => report(new NodeLifeInput.RejectedAsCopy()));
         }
@@ -212,7 +214,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
-        if (context.Options.Managers is not null && context.Dependencies.ManagerState is not null)
+        if (context.Options.Managers is not null )
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Options.Advertise, context.Options.Listen);
         }

@@ -25,9 +25,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     // An executor that does not respond must not prevent the node from leaving.
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly ClusterFormation? _formation = context.Options.IsClusterDeclared
-        ? new ClusterFormation(context, context.Options, context.Dependencies)
-        : null;
+    
 
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
@@ -42,17 +40,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 return EntryKind.None;
             }
 
-            if (context.Peers is not null)
-            {
-                return EntryKind.Join;
-            }
-
-            if (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst)
-            {
-                return EntryKind.Create;
-            }
-
-            return EntryKind.Join;
+            return context.Peers is not null || context.JoinToken.Length > 0 ? EntryKind.Join : EntryKind.Create;
         }
     }
 
@@ -88,7 +76,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         _bootstrap = null;
         _isNewCluster = false;
         HasTemporaryCertificate = false;
-        if (Dependencies.ManagerState is { HasKeys: true })
+        if (Dependencies.ManagerState.HasKeys)
         {
             // A locked node also reports its address.
             context.RestoreAddresses();
@@ -103,15 +91,14 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
 
         context.RestoreAddresses();
-        await (context.Peers?.UseOwnAddressesAsync(cancellationToken) ?? Task.CompletedTask);
-        if (context.IsDeclared)
-        {
-            _formation!.RequireSameCluster(known);
-        }
+        if (context.Peers is { } peers)
+{
+await peers.UseOwnAddressesAsync(cancellationToken);
+}
 
-        if (known.Role == NodeRole.Manager && (Dependencies.ManagerState is null || Dependencies.Identity.LoadRoot() is not null))
-        {
-            _bootstrap = LoadCluster(known);
+if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
+{
+_bootstrap = LoadCluster(known, root);
             known = _bootstrap.Node;
         }
 
@@ -122,9 +109,9 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
         context.Credentials.Replace(known);
         return new NodeLifeInput.Entered(
-            Dependencies.ManagerState is null or { HasKeys: true } ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
+            Dependencies.ManagerState.HasKeys ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
             known.Role,
-            HasManagerData: Dependencies.ManagerState is { HasState: true }
+            HasManagerData: Dependencies.ManagerState.HasState
         );
     }
 
@@ -132,14 +119,12 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     /// Creates or joins a cluster. A node that joins saves its identity immediately. The data of a new cluster are saved when the manager
     /// part starts.
     /// </summary>
-    /// <exception cref="SwarmException">
-    /// The node cannot join, or there is a sign that the declared cluster already exists. The message says why.
-    /// </exception>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
     public async Task<NodeLifeInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
     {
         context.SaveAddresses(context.Options);
 
-        if (await (context.Peers?.JoinAsync(cancellationToken) ?? JoinWithTokenAsync(kind, cancellationToken)) is { } joined)
+        if (await JoinAsync(kind, cancellationToken) is { } joined)
         {
             context.Credentials.Replace(joined);
             return new NodeLifeInput.Entered(IdentityOrigin.Joined, joined.Role);
@@ -190,7 +175,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     {
         IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
         await Dependencies.Tasks.WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], CancellationToken.None);
-        Dependencies.ManagerState?.Remove();
+        Dependencies.ManagerState.Remove();
         await RemoveWorkAsync(Dependencies.Executors);
         if (Dependencies.Agent.Networks is { } networks)
         {
@@ -225,7 +210,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     private void RequireLogToForce(NodeCredentials? known)
     {
-        if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true }))
+        if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -236,20 +221,15 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
     }
 
-    // Returns null if this node creates the cluster. The first node also joins if it has lost its state, but the other managers have it.
-    private async Task<NodeCredentials?> JoinWithTokenAsync(EntryKind kind, CancellationToken cancellationToken)
-    {
-        if (kind != EntryKind.Join && !(context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)))
-        {
-            return null;
-        }
+    // Returns null if this node creates the cluster.
+private async Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken)
+{
+if (context.Peers is { } peers)
+{
+return await peers.JoinAsync(cancellationToken);
+}
 
-        if (context.IsDeclared)
-        {
-            return await _formation!.WaitAndJoinAsync(Token, cancellationToken);
-        }
-
-        return await JoinKnownManagerAsync(cancellationToken);
+return kind == EntryKind.Join ? await JoinKnownManagerAsync(cancellationToken) : null;
     }
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
@@ -288,11 +268,10 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     // A new node cannot know whether the cluster is electing a leader, or has lost its majority.
     private static SwarmException AddRecovery(SwarmException error)
     {
-        bool hasNoLeader = error.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal);
-        if (!hasNoLeader || error.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal))
-        {
-            return error;
-        }
+        if (error.Reason != LeaderForwarding.NoLeaderReason)
+{
+return error;
+}
 
         return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
     }
@@ -305,22 +284,12 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         return others.Length > 0 ? others : context.JoinAddresses;
     }
 
-    private ClusterBootstrap LoadCluster(NodeCredentials known)
-    {
-        CertificateKeyPair root = Dependencies.Identity.LoadRoot()
-            ?? throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"this node is a manager of cluster {known.Organization}, but its state directory does not contain the root key. "
-                    + "Use an empty state directory."
-            );
-        var ca = new ClusterCa(Dependencies.Issuer, root);
-        if (Dependencies.ManagerState is null)
-        {
-            HostingLog.MemoryIsLost(context.Logger, known.Organization);
-        }
+    private ClusterBootstrap LoadCluster(NodeCredentials known, CertificateKeyPair root)
+{
+var ca = new ClusterCa(Dependencies.Issuer, root);
 
         // A manager with a log gets its new certificate from other managers, or issues it with the newest root in its log.
-        if (!IsValidNow(known) && Dependencies.ManagerState is not { HasState: true })
+        if (!IsValidNow(known) && !Dependencies.ManagerState.HasState)
         {
             known = ca.IssueCredentials(known.NodeId, NodeRole.Manager, known.Organization, SwarmDefaults.NodeCertificateExpiry, Now);
             Dependencies.Identity.Save(known);
@@ -351,7 +320,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     // The managers accept the last certificate of a node, also after it has expired. So the node only needs a manager that responds.
     private async Task<NodeCredentials> RenewExpiredAsync(NodeCredentials known, CancellationToken cancellationToken)
     {
-        if (known.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true } state)
+        if (known.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys)
         {
             // The node starts without a session, and renews the certificate in the background. Its tasks continue in the meantime.
             LogNotValid(known);
@@ -363,7 +332,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
             return renewed;
         }
 
-        NodeCredentials? issued = await IssueFromLogAsync(known, state.ReadStore(keys.Require()), cancellationToken);
+        NodeCredentials? issued = await IssueFromLogAsync(known, Dependencies.ManagerState.ReadStore(keys.Open()), cancellationToken);
         HasTemporaryCertificate = issued is not null;
         return issued ?? known;
     }

@@ -12,12 +12,11 @@ namespace Swarm.Hosting.Life;
 /// The part of <see cref="NodeLifeMachine"/> that exists once for each stay in a cluster. It decides when the manager part starts and stops,
 /// and when its data is deleted. This depends on the role in the certificate, the membership in the Raft group and earlier failures.
 /// </summary>
-/// <param name="followsRole">True if the manager part follows the role. False if it starts only once, with a log in memory.</param>
 /// <param name="role">The role in the certificate of the node.</param>
 /// <param name="hasData">True if the node has data of a manager.</param>
 /// <param name="requestsNewLog">True if the leader selects the managers. A manager whose log is unusable then requests its demotion.</param>
 /// <param name="outputs">Receives the actions to execute, in order.</param>
-internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
+internal sealed class ManagerRoleMachine( NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
 {
     /// <summary>The time that a removed member waits for its next certificate. It was probably demoted.</summary>
     public static readonly TimeSpan RoleWait = TimeSpan.FromSeconds(5);
@@ -35,7 +34,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    private readonly NodeRole _firstRole = role;
+    
     private Activity _activity;
     private Data _data = hasData ? Data.Usable : Data.None;
     private int _failures;
@@ -141,7 +140,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
             case NodeLifeInput.ManagerDataDeleted:
                 OnDataDeleted(now);
                 break;
-            case NodeLifeInput.MemberRemoved removed when followsRole && _data != Data.OfRemovedMember:
+            case NodeLifeInput.MemberRemoved removed when  _data != Data.OfRemovedMember:
                 OnMemberRemoved(removed.WithNode, now);
                 break;
             case NodeLifeInput.NewLogRejected rejected when _data == Data.Damaged:
@@ -165,15 +164,7 @@ internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool h
     public void Advance(DateTimeOffset now)
     {
         NextDue = null;
-        if (!followsRole)
-        {
-            if (IsOff && !HasTried && _firstRole == NodeRole.Manager)
-            {
-                Begin(Activity.Starting, new NodeLifeOutput.StartManager());
-            }
-
-            return;
-        }
+        
 
         switch (_activity)
         {

@@ -43,7 +43,7 @@ internal sealed class NodeLife : IDisposable
     {
         _context = context;
         _telemetry = telemetry;
-        _machine = new NodeLifeMachine(context.Dependencies.ManagerState is not null, context.Options.StartTimeout);
+        _machine = new NodeLifeMachine( context.Options.StartTimeout);
         _clock = new MonotonicClock(context.Time);
         _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
         _random = new SeededRandom(context.Dependencies.Seed, 2);
@@ -132,7 +132,10 @@ internal sealed class NodeLife : IDisposable
     /// <summary>Stops the node permanently.</summary>
     public Task StopAsync(bool endTasks) => CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
 
-    public IRpcConnection ConnectToManager(int attempt)
+    /// <summary>Stops the parts of the node after an unexpected error.</summary>
+public void OnFault(Exception error) => Step(new NodeLifeInput.Faulted(error));
+
+public IRpcConnection ConnectToManager(int attempt)
     {
         if (_context.Credentials.Current is null)
         {
@@ -207,7 +210,7 @@ internal sealed class NodeLife : IDisposable
         switch (output)
         {
             case NodeLifeOutput.LoadIdentity:
-                Run(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e));
+                _context.Mailbox.Observe(RunAsync(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e)));
                 break;
             case NodeLifeOutput.CreateIdentity create:
                 if (create.Kind != EntryKind.Create)
@@ -215,7 +218,7 @@ internal sealed class NodeLife : IDisposable
                     _context.ReportWait("waiting until the cluster accepts this node");
                 }
 
-                Run(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e));
+                _context.Mailbox.Observe(RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e)));
                 break;
             case NodeLifeOutput.StartRenewal:
                 StartRenewal();
@@ -224,22 +227,22 @@ internal sealed class NodeLife : IDisposable
                 _renewer!.RenewNow();
                 break;
             case NodeLifeOutput.StartAgent:
-                Run(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e));
+                _context.Mailbox.Observe(RunAsync(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e)));
                 break;
             case NodeLifeOutput.StopAgent stop:
-                StopPart(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped());
+                _context.Mailbox.Observe(StopPartAsync(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped()));
                 break;
             case NodeLifeOutput.StartManager:
-                Run(StartManagerAsync, e => new NodeLifeInput.ManagerFailed(e, _managers.KnewOthers()));
+                _context.Mailbox.Observe(RunAsync(StartManagerAsync, e => new NodeLifeInput.ManagerFailed(e, _managers.KnewOthers())));
                 break;
             case NodeLifeOutput.CancelManagerStart:
                 _managerStart?.Cancel();
                 break;
             case NodeLifeOutput.StopManager:
-                StopPart(_manager.StopAsync, new NodeLifeInput.ManagerStopped());
+                _context.Mailbox.Observe(StopPartAsync(_manager.StopAsync, new NodeLifeInput.ManagerStopped()));
                 break;
             case NodeLifeOutput.DeleteManagerData:
-                Run(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e));
+                _context.Mailbox.Observe(RunAsync(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e)));
                 break;
             case NodeLifeOutput.CancelAll:
                 _stopping.Cancel();
@@ -248,17 +251,17 @@ internal sealed class NodeLife : IDisposable
                 _entry.DeleteIdentity();
                 break;
             case NodeLifeOutput.Close close:
-                Run(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e));
+                _context.Mailbox.Observe(RunAsync(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e)));
                 break;
             case NodeLifeOutput.ResetOptions:
                 _telemetry.Reset();
                 _context.ResetOptions();
                 break;
             case NodeLifeOutput.Demote:
-                Demote();
+                _context.Mailbox.Observe(DemoteAsync());
                 break;
             case NodeLifeOutput.RequestNewLog:
-                RequestNewLog();
+                _context.Mailbox.Observe(RequestNewLogAsync());
                 break;
             default:
                 Report(output);
@@ -267,7 +270,7 @@ internal sealed class NodeLife : IDisposable
     }
 
     // Each operation ends with exactly one input, also after an unexpected error.
-    private async void Run(Func<Task<NodeLifeInput>> operation, Func<Exception, NodeLifeInput> onError)
+    private async Task RunAsync(Func<Task<NodeLifeInput>> operation, Func<Exception, NodeLifeInput> onError)
     {
         NodeLifeInput result;
         try
@@ -308,7 +311,8 @@ internal sealed class NodeLife : IDisposable
             _telemetry
         )
         {
-            RootReplacing = _manager.ReplaceRootKey,
+            // The node that created the cluster has a file with the old root key. The log contains the new one.
+RootReplacing = dependencies.Identity.RemoveRootKey,
             FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
             IsTemporary = _entry.HasTemporaryCertificate,
             Renewed = () =>
@@ -363,7 +367,7 @@ internal sealed class NodeLife : IDisposable
         return Task.FromResult<NodeLifeInput>(new NodeLifeInput.ManagerDataDeleted());
     }
 
-    private async void Demote()
+    private async Task DemoteAsync()
     {
         string nodeId = _context.Current.NodeId;
         try
@@ -385,7 +389,7 @@ internal sealed class NodeLife : IDisposable
         }
     }
 
-    private async void RequestNewLog()
+    private async Task RequestNewLogAsync()
     {
         CancellationToken stopping = _stopping.Token;
         try
@@ -419,7 +423,7 @@ internal sealed class NodeLife : IDisposable
     }
 
     // Stop all other parts, even if one part fails to stop. The user receives the first error.
-    private async void StopPart(Func<Task> stop, NodeLifeInput stopped)
+    private async Task StopPartAsync(Func<Task> stop, NodeLifeInput stopped)
     {
         try
         {

@@ -11,9 +11,8 @@ namespace Swarm.Hosting.Life;
 /// Decides how a node enters its cluster, when its agent and its manager part start and stop, and how the node leaves. The agent of a node
 /// that was in the cluster before never waits for the manager part. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="followsRole">True if the node can store the data of a manager, so that its role can change.</param>
 /// <param name="startTimeout">The maximum time that a start waits for the manager part while the agent is already running.</param>
-internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
+internal sealed class NodeLifeMachine( TimeSpan startTimeout)
 {
     /// <summary>
     /// The time for which managers must reject a node as a copy. After a crash, a manager can still report the session of the former program.
@@ -341,7 +340,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         _isUsed = false;
         _hadSession &= !IsNew;
         _copySince = null;
-        _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
+        _manager = new ManagerRoleMachine( entered.Role, entered.HasManagerData, _enter.LeaderSelectsManagers, _outputs);
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.StartRenewal());

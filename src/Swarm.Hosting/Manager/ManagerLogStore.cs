@@ -22,14 +22,14 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
     private static readonly TimeSpan JoinDelay = TimeSpan.FromSeconds(1);
 
-    private ManagerStateDirectory State => context.Dependencies.ManagerState!;
+    private ManagerStateDirectory State => context.Dependencies.ManagerState;
 
     /// <summary>Creates the log of a new cluster.</summary>
     /// <exception cref="SwarmException">The directory contains the log of another cluster, or a disk operation failed.</exception>
     public ManagerDisk Create()
     {
         NodeCredentials node = context.Current;
-        ManagerKeys opened = keys.Require();
+        ManagerKeys opened = keys.Open();
         using (ManagerDisk? left = State.OpenLog(opened))
         {
             if (left is { Initial: { } log } && (log.Entries.Length > 1 || log.Snapshot.Index > 0))
@@ -76,7 +76,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
         // If there are keys, there must be a log. Without its log, this manager could vote twice in a term or lose entries that it
         // acknowledged.
-        ManagerKeys opened = keys.Require();
+        ManagerKeys opened = keys.Open();
         if (context.ForcesNewCluster)
         {
             // Do this only once. Later, the node can be demoted and become one of several managers again.
@@ -91,7 +91,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
     private ManagerDisk CreateJoined(JoinResponse joined, UnlockKey? key, ulong version, Action isNewlyLocked)
     {
-        ManagerKeys opened = keys.Require();
+        ManagerKeys opened = keys.Open();
         opened.SetUnlockKey(key, version);
         ManagerDisk disk = State.CreateJoined(opened, context.Current.Organization, joined);
         if (key is not null)

@@ -75,10 +75,9 @@ internal sealed class ManagerRunner(
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
         Dependencies.Manager.Managers = context.Options.Managers;
-        StartedManager part = Dependencies.ManagerState is null
-            ? CreateInMemory(bootstrap!)
-            : CreateReplicated(bootstrap, isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken), stopping);
-        _part = part;
+        ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
+StartedManager part = Create(bootstrap, disk, stopping);
+_part = part;
         bool isSaving = false;
         try
         {
@@ -89,13 +88,13 @@ internal sealed class ManagerRunner(
             }
 
             part.Server = await ServeAsync(part.Manager, cancellationToken);
-            if (isNewCluster || Dependencies.ManagerState is null)
+            if (isNewCluster)
             {
                 isSaving = true;
-                await SaveNewClusterAsync(bootstrap!, cancellationToken);
+                SaveNewCluster(bootstrap!);
             }
 
-            part.Announcer?.Check();
+            part.Announcer.Check();
             await BeginAsync(part, cancellationToken);
             address.SavePort();
         }
@@ -105,7 +104,7 @@ internal sealed class ManagerRunner(
             if (isNewCluster && !(isSaving && e is OperationCanceledException))
             {
                 // Nothing must remain of a cluster that could not start. After a cancellation, other nodes may already know its token.
-                Dependencies.ManagerState?.Remove();
+                Dependencies.ManagerState.Remove();
                 if (isSaving)
                 {
                     Dependencies.Identity.Clear();
@@ -118,10 +117,7 @@ internal sealed class ManagerRunner(
         _running = part;
         part.Telemetry = telemetry.TaskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
-        part.Publishing =
-            context.IsDeclared && Dependencies.TokenPublisher is { } publisher
-                ? new JoinPublishing(part.Manager, publisher, Dependencies.Mailboxes.Time, context.Logger).RunAsync(part.Stopping)
-                : context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
+        part.PeerChecks = context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
     }
 
     /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
@@ -145,21 +141,7 @@ internal sealed class ManagerRunner(
         await part.DisposeAsync();
     }
 
-    // The node that created the cluster has a file with the root key. After a change of the root, this key is wrong. Only a manager without
-    // a log needs the new key: the log contains it.
-    public void ReplaceRootKey(ByteString rootPem)
-    {
-        INodeIdentityStore identity = Dependencies.Identity;
-        RootCA? root = Manager?.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa;
-        if (Dependencies.ManagerState is null && root is { CaKey.IsEmpty: false } && root.CaCert.Equals(rootPem))
-        {
-            identity.SaveRoot(new CertificateKeyPair(root.CaCert, root.CaKey));
-        }
-        else
-        {
-            identity.RemoveRootKey();
-        }
-    }
+    
 
     private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
     {
@@ -179,7 +161,7 @@ internal sealed class ManagerRunner(
     private async Task<bool> RunsElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
     {
         string nodeId = context.Current.NodeId;
-        if (part.Consensus?.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsOwn(former))
+        if (part.Consensus.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsOwn(former))
         {
             return false;
         }
@@ -200,33 +182,11 @@ internal sealed class ManagerRunner(
     private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) =>
         _logs.OpenAsync(accepted, isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping), cancellationToken);
 
-    private async Task SaveNewClusterAsync(ClusterBootstrap bootstrap, CancellationToken cancellationToken)
-    {
-        Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
-        Dependencies.Identity.Save(bootstrap.Node);
-        if (context.IsDeclared)
-        {
-            // Do this before another node can join. After this, no node creates this cluster again.
-            SaveClusterMarker(bootstrap.ClusterId);
-            await (
-                Dependencies.TokenPublisher?.PublishAsync(bootstrap.WorkerToken.Text, [address.Advertised], cancellationToken)
-                ?? ValueTask.CompletedTask
-            );
-        }
-    }
-
-    // If this fails, the published token and the running managers still prevent a second cluster.
-    private void SaveClusterMarker(string clusterId)
-    {
-        try
-        {
-            Dependencies.Identity.SaveClusterMarker(clusterId);
-        }
-        catch (SwarmException e)
-        {
-            HostingLog.MarkNotKept(context.Logger, e.Message);
-        }
-    }
+    private void SaveNewCluster(ClusterBootstrap bootstrap)
+{
+Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
+Dependencies.Identity.Save(bootstrap.Node);
+}
 
     private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
     {
@@ -249,100 +209,76 @@ internal sealed class ManagerRunner(
         return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);
     }
 
-    private StartedManager CreateInMemory(ClusterBootstrap bootstrap)
-    {
-        Mailbox mailbox = Dependencies.Mailboxes.Create("log");
-        var log = Dependencies.Proposer is { } create ? new InMemoryClusterLog(create(mailbox)) : new InMemoryClusterLog(mailbox);
-        return Create(log, bootstrap, new SeededRandom(Dependencies.Seed, 1).NextUInt64());
-    }
+    private StartedManager Create(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
+{
+// These random numbers identify requests. They must not repeat after this node becomes a manager again.
+var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
+ManagerConsensus consensus = CreateConsensus(disk, random.NextUInt64(), stopping);
+var manager = new SwarmManager(Dependencies.Manager, consensus, context.Current.NodeId, bootstrap, Dependencies.Mailboxes, Dependencies.Ids, Dependencies.Issuer, random.NextUInt64(), Dependencies.Loggers);
+var local = new LocalControl(manager, context.Credentials, Dependencies.Mailboxes);
+var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
+consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
+consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
+consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
+return part;
+}
 
-    private StartedManager CreateReplicated(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
-    {
-        // These random numbers identify requests. They must not repeat after this node becomes a manager again.
-        var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
-        IMailboxFactory mailboxes = Dependencies.Mailboxes;
-        RaftWorkQueues? workQueues = mailboxes is ThreadPoolMailboxFactory ? null : MailboxWorkQueue.CreateAll(mailboxes);
-        var connector = new OwnAddressConnector(context.CreateConnector(), address);
-        var consensus = new ManagerConsensus(
-            Dependencies.Consensus,
-            disk,
-            connector,
-            mailboxes,
-            random.NextUInt64(),
-            workQueues,
-            Dependencies.Loggers
-        )
-        {
-            UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
-            FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
-        };
-        StartedManager part = Create(consensus, bootstrap, random.NextUInt64());
-        var announcer = new AddressAnnouncer(context, address, part.Manager, consensus);
-        part.Announcer = announcer;
-        consensus.Members.Removed += (_, _) => Post(part, () => OnMemberRemoved(part, consensus));
-        consensus.Members.Changed += (_, _) => Post(part, () =>
-            {
-                if (consensus.Members.IsRemoved(consensus.RaftId))
-                {
-                    OnMemberRemoved(part, consensus);
-                }
-                else
-                {
-                    announcer.Check();
-                }
-            });
-        consensus.Proposer.HasFailed += (_, _) => Post(part, () =>
-            {
-                // If the manager part is still starting, its start fails now and reports the reason.
-                Exception reason = consensus.Proposer.Failure!;
-                bool isRunning = _running == part;
-                part.RequestStop(reason);
-                if (isRunning)
-                {
-                    logFailed(reason);
-                }
-            });
-        return part;
-    }
+private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
+{
+var connector = new OwnAddressConnector(context.CreateConnector(), address);
+return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
+{
+UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
+FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
+};
+}
 
-    private StartedManager Create(ClusterLog log, ClusterBootstrap? bootstrap, ulong seed)
-    {
-        var manager = new SwarmManager(
-            Dependencies.Manager,
-            log,
-            context.Current.NodeId,
-            bootstrap,
-            Dependencies.Mailboxes,
-            Dependencies.Ids,
-            Dependencies.Issuer,
-            seed,
-            Dependencies.Loggers
-        );
-        return new StartedManager(manager, log, new LocalControl(manager, context.Credentials, Dependencies.Mailboxes));
-    }
+private void OnMembersChanged(StartedManager part)
+{
+if (part.Consensus.Members.IsRemoved(part.Consensus.RaftId))
+{
+OnMemberRemoved(part);
+}
+else
+{
+part.Announcer.Check();
+}
+}
 
-    private void OnMemberRemoved(StartedManager part, ManagerConsensus consensus)
+// If the manager part is still starting, its start fails now and reports the reason.
+private void OnLogFailed(StartedManager part)
+{
+Exception reason = part.Consensus.Proposer.Failure!;
+bool isRunning = _running == part;
+part.RequestStop(reason);
+if (isRunning)
+{
+logFailed(reason);
+}
+}
+
+    private void OnMemberRemoved(StartedManager part)
     {
         if (!part.Stopping.IsCancellationRequested)
         {
             part.RequestStop(null);
-            removed(consensus.Members.IsNodeRemoved);
+            removed(part.Consensus.Members.IsNodeRemoved);
         }
     }
 
     // An event can arrive after the manager part has stopped.
-    private void Post(StartedManager part, Action work) =>
+    private void Post(StartedManager part, Action<StartedManager> work) =>
         context.Mailbox.Post(() =>
         {
             if (_part == part)
             {
-                work();
+                work(part);
             }
         });
 }
 
 /// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
-internal sealed class StartedManager(SwarmManager manager, ClusterLog log, LocalControl local) : IAsyncDisposable
+internal sealed class StartedManager(SwarmManager manager, ManagerConsensus consensus, LocalControl local, AddressAnnouncer announcer) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
 
@@ -350,20 +286,19 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
 
     public LocalControl Local => local;
 
-    /// <summary>Gets the replicated log. Null if the log is in memory.</summary>
-    public ManagerConsensus? Consensus => log as ManagerConsensus;
+    public ManagerConsensus Consensus => consensus;
 
     /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
     public IAsyncDisposable? Server { get; set; }
 
-    /// <summary>Gets or sets the object that reports a new address of this manager. Null if the log is in memory.</summary>
-    public AddressAnnouncer? Announcer { get; set; }
+    /// <summary>Gets the object that reports a new address of this manager.</summary>
+public AddressAnnouncer Announcer => announcer;
 
     /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
     public WorkerIntroducer? Introducer { get; set; }
 
-    /// <summary>Gets or sets the work that publishes the join tokens, or checks the peers. It ends after <see cref="Stopping"/> was cancelled.</summary>
-    public Task Publishing { get; set; } = Task.CompletedTask;
+    /// <summary>Gets or sets the work that looks for other clusters among the peers. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task PeerChecks { get; set; } = Task.CompletedTask;
 
     /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>
     public Task Telemetry { get; set; } = Task.CompletedTask;
@@ -375,10 +310,11 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
     public Exception? Failure { get; private set; }
 
     /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
-    public IReadOnlyList<string> GetOthers(string nodeId) =>
-        Consensus is { Members: { } members }
-            ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
-            : [];
+    public IReadOnlyList<string> GetOthers(string nodeId)
+{
+RaftMemberTable members = consensus.Members;
+return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
+}
 
     /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
     public void RequestStop(Exception? failure)
@@ -393,8 +329,8 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
         _stopping.Cancel();
         try
         {
-            await (Announcer?.DisposeAsync() ?? ValueTask.CompletedTask);
-            await Publishing;
+            await announcer.DisposeAsync();
+            await PeerChecks;
             await Telemetry;
             await (Introducer?.DisposeAsync() ?? ValueTask.CompletedTask);
             await local.DisposeAsync();
@@ -408,7 +344,7 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
             }
             finally
             {
-                await log.DisposeAsync();
+                await consensus.DisposeAsync();
                 _stopping.Dispose();
             }
         }

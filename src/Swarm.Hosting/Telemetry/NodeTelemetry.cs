@@ -43,6 +43,7 @@ internal sealed class NodeTelemetry : IDisposable
     private readonly Counter<long> _sessionsOpened;
     private readonly Counter<long> _sessionsLost;
     private readonly Counter<long> _renewals;
+    private string? _unhandledError;
     private volatile SessionState _session = new("", "");
     private volatile string _renewalProblem = "";
     private ImmutableSortedDictionary<string, string> _executors = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
@@ -160,9 +161,13 @@ internal sealed class NodeTelemetry : IDisposable
             ExpectedManagers = CountExpectedManagers(options),
             MissingManagers = MissingManagers(),
             DeclarationProblem = DeclarationProblem,
+UnhandledError = Volatile.Read(ref _unhandledError) ?? "",
             OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
     }
+
+/// <summary>Keeps the first unhandled exception of the node. Returns false if there already was one.</summary>
+public bool TrySetUnhandledError(string error) => Interlocked.CompareExchange(ref _unhandledError, error, null) is null;
 
     public void Dispose()
     {

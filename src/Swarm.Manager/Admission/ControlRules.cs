@@ -75,12 +75,7 @@ internal static class ControlRules
             + "First restart the managers that are not reachable"
     );
 
-    public static readonly SpecRule NodeRoleAlone = new(
-        "node-role-alone",
-        FailedPrecondition,
-        "nodes cannot be promoted or demoted, because this manager stores the cluster only in memory. "
-            + "Start managers with a state directory to use several managers"
-    );
+    
 
     public static readonly SpecRule NodeRemoveManager = new(
         "node-remove-manager",

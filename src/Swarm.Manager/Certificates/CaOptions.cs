@@ -30,11 +30,7 @@ internal sealed class CaOptions
     /// <summary>The maximum size of a certificate request in bytes.</summary>
     internal const int MaxRequestBytes = 16 * 1024;
 
-    /// <summary>
-    /// Allows nodes to join as managers with the manager token. Default: false. Set this option to true only if the managers replicate
-    /// their state. Otherwise a second manager gets a manager certificate but cannot work as a manager.
-    /// </summary>
-    public bool AcceptManagers { get; set; }
+    
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>

@@ -42,12 +42,11 @@ internal static class CertificateWrites
     public static bool IsFinal(Node node) => node.Certificate?.Status?.State is Issuance.Issued or Issuance.Failed or Issuance.Rotate;
 
     /// <summary>Creates the node object for a node that joins with a token.</summary>
-    /// <exception cref="SwarmException">The token is not valid for this cluster, or it is a manager token and managers cannot
-    /// join.</exception>
-    public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request, bool acceptManagers)
+    /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
+    public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request)
     {
         Cluster? cluster = transaction.All<Cluster>().FirstOrDefault();
-        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token, acceptManagers);
+        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token);
 
         // If a node does not receive the response, it sends the same request again. The same request must give the same node id. Otherwise
         // the node would get two node objects.

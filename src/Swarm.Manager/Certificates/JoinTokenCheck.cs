@@ -10,23 +10,8 @@ namespace Swarm.Manager;
 internal static class JoinTokenCheck
 {
     /// <summary>Gets the role that a token gives to a new node.</summary>
-    /// <exception cref="SwarmException">The token is not valid for this cluster, or it is a manager token and managers cannot join.</exception>
-    public static NodeRole GetRole(Cluster? cluster, string token, bool acceptManagers)
-    {
-        NodeRole role = Compare(cluster, token);
-        if (role == NodeRole.Manager && !acceptManagers)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                "this cluster supports only one manager. To join as a worker, use the worker token from "
-                    + "'swarmctl cluster inspect default'"
-            );
-        }
-
-        return role;
-    }
-
-    private static NodeRole Compare(Cluster? cluster, string token)
+    /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
+public static NodeRole GetRole(Cluster? cluster, string token)
     {
         RootCA root = cluster?.RootCa
             ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");

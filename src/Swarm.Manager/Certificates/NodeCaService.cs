@@ -21,8 +21,8 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     private readonly StoreWriter _writer;
     private readonly CaOptions _options;
     private readonly CertificateIssuer _issuer;
-    private readonly CaCore _core;
-    private readonly Reactor _reactor;
+    private readonly CaMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private readonly ExternalSigner _external;
     private readonly ILogger _logger;
     private readonly AuthorityCache _authority;
@@ -52,12 +52,12 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         _authority = new AuthorityCache(issuer);
         _external = new ExternalSigner(external, issuer);
         _logger = logger ?? NullLogger.Instance;
-        _core = new CaCore(options);
-        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
+        _machine = new CaMachine(options);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
     public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(IssueNodeCertificateRequest request, ServerCallContext context)
     {
@@ -65,7 +65,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         ICallerIdentity caller = context.GetCaller();
         Func<IStoreTransaction, Node> ask =
             caller.Role == CallerRole.None
-                ? transaction => CertificateWrites.Join(transaction, request, _options.AcceptManagers)
+                ? transaction => CertificateWrites.Join(transaction, request)
                 : transaction => CertificateWrites.Renew(transaction, caller.NodeId, request.Csr, caller.CertificateDigest);
         return _writer.SubmitAsync<IssueNodeCertificateResponse>(
             "ca.issue",
@@ -89,28 +89,28 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     )
     {
         CancellationToken cancellationToken = context.CancellationToken;
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
-            long number = _reactor.NextNumber();
+            long number = _runner.NextNumber();
             try
             {
-                return await _reactor.WaitForResponseAsync<NodeCertificateStatusResponse>(
+                return await _runner.WaitForResponseAsync<NodeCertificateStatusResponse>(
                     number,
-                    (_, now) => _core.AddWaiter(number, request.NodeId, now),
+                    (_, now) => _machine.AddWaiter(number, request.NodeId, now),
                     cancellationToken
                 );
             }
             finally
             {
-                _reactor.Step(_ => _core.RemoveWaiter(number));
+                _runner.Step(_ => _machine.RemoveWaiter(number));
             }
         });
     }
 
     public async ValueTask DisposeAsync()
     {
-        await _reactor.FailCallsAsync(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
-        await _reactor.DisposeAsync();
+        await _runner.FailCallsAsync(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
+        await _runner.DisposeAsync();
     }
 
     private void CheckRequest(IssueNodeCertificateRequest request)
@@ -136,7 +136,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         _issuer.CheckRequest(request.Csr);
     }
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
@@ -144,7 +144,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
                 Sign(sign);
                 break;
             case CaOutput.Post post:
-                _reactor.Post("ca.issued", post.Write.Apply, (error, now) => _core.OnPosted(post.Write, error, now));
+                _runner.Post("ca.issued", post.Write.Apply, (error, now) => _machine.OnPosted(post.Write, error, now));
                 break;
         }
     }
@@ -153,7 +153,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     {
         if (ExternalSigner.GetAddresses(request.Cluster).Count > 0)
         {
-            SignExternally(request);
+            _runner.Mailbox.Observe(SignExternallyAsync(request));
             return;
         }
 
@@ -163,32 +163,32 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
             ByteString certificate = _authority
                 .Get(cluster, request.CrossCertificates)
-                .IssueNodeCertificate(request.Request, request.NodeId, request.Role, cluster.Id, life, _reactor.Mailbox.Time.GetUtcNow());
-            _core.OnSigned(request, certificate, "");
+                .IssueNodeCertificate(request.Request, request.NodeId, request.Role, cluster.Id, life, _runner.Mailbox.Time.GetUtcNow());
+            _machine.OnSigned(request, certificate, "");
         }
         catch (SwarmException e)
         {
-            _core.OnSigned(request, null, e.Message);
+            _machine.OnSigned(request, null, e.Message);
         }
     }
 
-    private async void SignExternally(CaOutput.Sign request)
+    private async Task SignExternallyAsync(CaOutput.Sign request)
     {
-        CancellationToken stopping = _reactor.Stopping;
+        CancellationToken stopping = _runner.Stopping;
         try
         {
             ByteString certificate = await _external.SignAsync(
                 request.Cluster,
                 request.CrossCertificates,
                 ExternalCertificateRequest.ForNode(request.Request, request.NodeId, request.Role, request.Cluster.Id),
-                _reactor.Mailbox.Time.GetUtcNow(),
+                _runner.Mailbox.Time.GetUtcNow(),
                 stopping
             );
-            _reactor.Step(_ => _core.OnSigned(request, certificate, ""));
+            _runner.Step(_ => _machine.OnSigned(request, certificate, ""));
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
         {
-            _reactor.Step(_ => _core.OnSigned(request, null, e.Message));
+            _runner.Step(_ => _machine.OnSigned(request, null, e.Message));
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -198,7 +198,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             // The host program can replace the connection to the authority, so any error is possible. No caller waits for this result.
             RootsLog.NotSigned(_logger, request.NodeId, e.Message);
-            _reactor.Step(now => _core.OnSignatureDelayed(request, now));
+            _runner.Step(now => _machine.OnSignatureDelayed(request, now));
         }
     }
 }

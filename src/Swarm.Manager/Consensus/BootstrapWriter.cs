@@ -31,11 +31,11 @@ internal sealed class BootstrapWriter(ClusterBootstrap bootstrap, StoreWriter wr
     {
         if (e.IsLeading)
         {
-            mailbox.Post(Write);
+            mailbox.Post(WriteAsync);
         }
     }
 
-    private async void Write()
+    private async Task WriteAsync()
     {
         if (_stopping.IsCancellationRequested)
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager.Internal;
 using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -10,14 +11,13 @@ using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// The replicated log of a manager: its Raft node, the connections to other members, and the member table. Pass it to a
 /// <see cref="SwarmManager"/>, which starts it. Dispose it after that manager. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ManagerConsensus : ClusterLog
+public sealed class ManagerConsensus : IAsyncDisposable
 {
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;
@@ -26,25 +26,27 @@ public sealed class ManagerConsensus : ClusterLog
     private readonly RaftDiskStorage _storage;
     private readonly bool _isOnlyMember;
     private volatile bool _isStarted;
-    private bool _disposed;
+    private bool _ownsKeys;
+private bool _disposed;
     private bool _isUpdatePending;
 
     /// <summary>Creates the Raft node of a manager.</summary>
     /// <param name="options">Settings of the Raft node and its connections. The constructor checks them.</param>
     /// <param name="disk">The log on disk. This object disposes it.</param>
     /// <param name="connector">Connects to other managers with this node's certificate.</param>
-    /// <param name="mailboxes">Creates the mailboxes that run all work except disk operations. Also provides the clock.</param>
+    /// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
     /// <param name="seed">Seed for all random numbers that are not secret.</param>
-    /// <param name="workQueues">The work queues of the Raft node. Default: one thread for each work queue.</param>
     /// <param name="loggers">Creates the loggers. Default: no logs.</param>
     /// <exception cref="ArgumentException">A setting is out of range, or the content of the log is inconsistent.</exception>
-    public ManagerConsensus(
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public ManagerConsensus(
         ManagerConsensusOptions options,
         ManagerDisk disk,
         IRpcConnector connector,
         IMailboxFactory mailboxes,
         ulong seed,
-        RaftWorkQueues? workQueues = null,
+        
         ILoggerFactory? loggers = null
     )
     {
@@ -67,13 +69,8 @@ public sealed class ManagerConsensus : ClusterLog
         _disk = disk;
         _mailbox = mailboxes.Create("consensus");
         var random = new SeededRandom(seed);
-        RaftNodeOptions node = options.Node;
-        node.Group = "managers";
-        node.Core.Id = disk.Identity.Member;
-        node.Core.Seed = random.NextUInt64();
-        node.Core.ForwardProposals = false;
-        node.TickInterval = GetTickInterval();
-        workQueues ??= RaftWorkQueues.OfThreads(node.Core.Id);
+        RaftNodeOptions node = CreateNodeOptions(random.NextUInt64());
+RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = new RaftTransport(
             Members,
@@ -95,25 +92,33 @@ public sealed class ManagerConsensus : ClusterLog
     /// Called after the log keys were encrypted with a new unlock key. Use it to encrypt the private key of the node again. The callback
     /// runs in a mailbox.
     /// </summary>
-    public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
 
     /// <summary>
     /// Finds addresses of other managers, as HOST:PORT. While there is no leader, this manager calls these addresses in addition to the
     /// addresses in its log. It runs in a mailbox. Default: finds no address.
     /// </summary>
-    public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
         static _ => Task.FromResult<IReadOnlyList<string>>([]);
 
     /// <summary>Gets the id of this member in the Raft group.</summary>
     public ulong RaftId => Node.Id;
 
     /// <summary>The members of the Raft group.</summary>
-    public RaftMemberTable Members { get; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public RaftMemberTable Members { get; }
 
     internal RaftNode Node { get; }
 
     /// <summary>Connects the store to the replicated log.</summary>
-    public RaftProposer Proposer { get; }
+    /// <remarks>Only for other Swarm packages.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public RaftProposer Proposer { get; }
 
     /// <summary>Sends Raft messages to other members.</summary>
     internal RaftTransport Transport { get; }
@@ -127,14 +132,41 @@ public sealed class ManagerConsensus : ClusterLog
     /// <summary>True after the Raft node started. Before that, it cannot know the leader.</summary>
     internal bool IsStarted => _isStarted;
 
-    internal override IProposer Writes => Proposer;
+    
 
     internal ManagerConsensusOptions Options { get; }
 
     internal IRpcConnector Connector { get; }
 
-    /// <inheritdoc/>
-    public override async ValueTask DisposeAsync()
+    /// <summary>Creates the log of a new cluster, with this manager as its only member.</summary>
+/// <param name="directory">The directory for the log and its keys.</param>
+/// <param name="cluster">The data of the new cluster.</param>
+/// <param name="address">The address at which other nodes reach this manager, as HOST:PORT.</param>
+/// <param name="connector">Connects to other managers with the certificate of this node.</param>
+/// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
+/// <param name="seed">Seed for all random numbers that are not secret.</param>
+/// <returns>The log.</returns>
+/// <exception cref="SwarmException">FailedPrecondition: the directory already has the state of a manager. Unavailable: a disk operation failed.</exception>
+public static ManagerConsensus CreateCluster(ManagerStateDirectory directory, ClusterBootstrap cluster, string address, IRpcConnector connector, IMailboxFactory mailboxes, ulong seed)
+{
+ArgumentNullException.ThrowIfNull(directory);
+ArgumentNullException.ThrowIfNull(cluster);
+if (directory.HasState)
+{
+throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{directory.Path} already contains the state of a manager. Use an empty directory. To restart a manager, use SwarmNode of Swarm.Hosting.");
+}
+
+ManagerKeys keys = directory.OpenKeys(unlockKey: null);
+var member = new RaftMember { RaftId = 1, NodeId = cluster.Node.NodeId, Addr = address };
+ManagerDisk disk = directory.CreateCluster(keys, cluster.ClusterId, member);
+return new ManagerConsensus(new ManagerConsensusOptions(), disk, connector, mailboxes, seed) { _ownsKeys = true };
+}
+
+/// <summary>Ends the current term if this manager is the leader. The managers then elect a leader, which can be this one again.</summary>
+public void StepDown() => Node.StepDown(Node.Term);
+
+/// <inheritdoc/>
+public async ValueTask DisposeAsync()
     {
         if (_disposed)
         {
@@ -147,9 +179,13 @@ public sealed class ManagerConsensus : ClusterLog
         await Transport.DisposeAsync();
         await _mailbox.InvokeAsync(static () => true);
         _disk.Dispose();
+if (_ownsKeys)
+{
+Keys.Dispose();
+}
     }
 
-    internal override IManagerGroup Connect(ManagerContext context) => new RaftManagerGroup(this, context);
+    
 
     /// <summary>Creates the gRPC services that other members call.</summary>
     internal IReadOnlyList<ServerServiceDefinition> Bind() => new RaftReceiver(Members, Transport, () => _disposed ? null : Node).Bind();
@@ -193,7 +229,22 @@ public sealed class ManagerConsensus : ClusterLog
         _disk.Log.KeepOldSnapshots = (int)Math.Min(config.KeepOldSnapshots, RaftDiskOptions.MaxKeepOldSnapshots);
     }
 
-    private TimeSpan GetTickInterval()
+    // Disk operations block, so they need threads of their own. Tests and simulations must control all work through their mailboxes.
+private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member) =>
+mailboxes is ThreadPoolMailboxFactory ? RaftWorkQueues.OfThreads(member) : MailboxWorkQueue.CreateAll(mailboxes);
+
+private RaftNodeOptions CreateNodeOptions(ulong seed)
+{
+RaftNodeOptions node = Options.Node;
+node.Group = "managers";
+node.Core.Id = _disk.Identity.Member;
+node.Core.Seed = seed;
+node.Core.ForwardProposals = false;
+node.TickInterval = GetTickInterval();
+return node;
+}
+
+private TimeSpan GetTickInterval()
     {
         if (Options.Node.Core.ReadMode == ReadMode.Lease)
         {

@@ -13,11 +13,7 @@ internal sealed class ControlServiceOptions
     /// </summary>
     public int MaxResponseBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
-    /// <summary>
-    /// Allows nodes to be promoted and demoted. Set this option to true only if the managers replicate their state. Default: false, so
-    /// these requests fail with <see cref="SwarmErrorCode.FailedPrecondition"/>.
-    /// </summary>
-    public bool CanChangeManagers { get; set; }
+    
 
     /// <summary>The features whose rules apply to the requests. Default: all.</summary>
     public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.AllFeatures;

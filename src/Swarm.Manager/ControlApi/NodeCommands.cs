@@ -15,9 +15,8 @@ internal static class NodeCommands
     /// <param name="state">The store.</param>
     /// <param name="stored">The node.</param>
     /// <param name="desired">The new role.</param>
-    /// <param name="canChange">True if managers can be added and removed. This requires a replicated log.</param>
     /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
-    public static void CheckRole(IStoreReader state, Node stored, NodeRole desired, bool canChange, IReadOnlyList<ManagerMember> members)
+    public static void CheckRole(IStoreReader state, Node stored, NodeRole desired,  IReadOnlyList<ManagerMember> members)
     {
         NodeRole before = stored.Spec?.DesiredRole ?? NodeRole.Worker;
         if (before == NodeRole.Manager && desired == NodeRole.Worker)
@@ -26,7 +25,7 @@ internal static class NodeCommands
             CheckQuorum(stored, members);
         }
 
-        ControlRules.NodeRoleAlone.Require(canChange || before == desired);
+        
     }
 
     // Managers that left the cluster, or that existed before a new cluster was forced, still have the role of a manager, but are no members.

@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Manager;
 
 /// <summary>Collects the outputs of all state machines of the dispatcher, in order. Not thread-safe.</summary>
-internal sealed class DispatcherOutputs : ReactorOutputs
+internal sealed class DispatcherOutputs : MachineOutputs
 {
     private long _lastWrite;
 
@@ -19,8 +19,8 @@ internal sealed class DispatcherOutputs : ReactorOutputs
     }
 }
 
-/// <summary>An output of <see cref="DispatcherCore"/>. <see cref="DispatcherService"/> executes it.</summary>
-internal abstract record DispatcherOutput : ReactorOutput
+/// <summary>An output of <see cref="DispatcherMachine"/>. <see cref="DispatcherService"/> executes it.</summary>
+internal abstract record DispatcherOutput : MachineOutput
 {
     /// <summary>Submit a write to the store, then report the result. Keep the order of the writes.</summary>
     public sealed record Post(long Id, DispatcherCommand Command) : DispatcherOutput;
@@ -34,7 +34,7 @@ internal abstract record DispatcherOutput : ReactorOutput
     /// <summary>Send changes of sessions to the leader, then report the response.</summary>
     public sealed record Report(ServedNodeChanges Changes) : DispatcherOutput;
 
-    /// <summary>Call <see cref="DispatcherCore.ExpectLeader"/> with the current time.</summary>
+    /// <summary>Call <see cref="DispatcherMachine.ExpectLeader"/> with the current time.</summary>
     public sealed record ExpectLeader : DispatcherOutput;
 
     /// <summary>Close the link to the leader, and open a new one.</summary>

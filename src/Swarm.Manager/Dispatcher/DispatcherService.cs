@@ -21,14 +21,14 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposable, IStartable
 {
-    private readonly DispatcherCore _core;
-    private readonly Reactor _reactor;
+    private readonly DispatcherMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private readonly DispatcherOptions _options;
     private readonly StoreWriter _writer;
     private readonly string _managerNodeId;
     private readonly string _localAddr;
     private volatile IReadOnlyList<WeightedPeer> _managers = [];
-    private IManagerGroup? _group;
+    private IOtherManagers? _group;
     private LeaderLink? _link;
     private int _connectedNodes;
     private long _lostNodes;
@@ -61,8 +61,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _writer = writer;
         _managerNodeId = managerNodeId;
         _localAddr = GetHost(advertiseAddress);
-        _core = new DispatcherCore(options, managerNodeId, new SeededRandom(seed), ids);
-        _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = UpdateStatistics };
+        _machine = new DispatcherMachine(options, managerNodeId, new SeededRandom(seed), ids);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = UpdateStatistics };
     }
 
     /// <summary>Gets the number of connected and lost nodes.</summary>
@@ -70,26 +70,23 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     /// <summary>Lets this manager serve nodes while another manager of the group is the leader. Call it before the start.</summary>
     /// <returns>The service for the reports of the other managers.</returns>
-    public ServerServiceDefinition UseGroup(IManagerGroup group)
+    public ServerServiceDefinition UseGroup(IOtherManagers group)
     {
         _group = group;
-        if (group.Leaders is { } leaders)
-        {
-            _core.CanFollow = true;
-            _link = new LeaderLink(group, leaders, _writer, _reactor, _core);
-        }
+        _machine.CanFollow = true;
+_link = new LeaderLink(group, _writer, _runner, _machine);
 
-        return ServedNodes.BindService(new ServedNodesService(_writer, _reactor, _core, _managerNodeId));
+        return ServedNodes.BindService(new ServedNodesService(_writer, _runner, _machine, _managerNodeId));
     }
 
     /// <summary>Starts to process changes of the store.</summary>
     public void Start()
     {
-        _reactor.Start();
+        _runner.Start();
         if (_link is { } link)
         {
-            _group!.Leaders!.Changed += (_, _) => _reactor.Mailbox.Post(link.Run);
-            _reactor.Mailbox.Post(link.Run);
+            _group!.Leaders!.Changed += (_, _) => _runner.Mailbox.Post(link.Run);
+            _runner.Mailbox.Post(link.Run);
         }
     }
 
@@ -99,7 +96,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
         _managers = managers;
-        _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers, isFromLeader)));
+        _runner.Mailbox.Post(() => _runner.Step(_ => _machine.SetManagers(managers, isFromLeader)));
     }
 
     public override async Task Session(
@@ -125,14 +122,14 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             await _group!.ReadAsync(context.CancellationToken);
         }
 
-        await _reactor.ServeAsync(
+        await _runner.ServeAsync(
             responseStream,
             (stream, now) =>
             {
-                _core.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now, mayBeBehind: _link is not null);
+                _machine.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now, mayBeBehind: _link is not null);
                 if (_link is not null)
                 {
-                    CatchUp(stream, context.CancellationToken);
+                    _runner.Mailbox.Observe(CatchUpAsync(stream, context.CancellationToken));
                 }
             },
             context.CancellationToken
@@ -146,9 +143,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.ServeAsync(
+        return _runner.ServeAsync(
             responseStream,
-            (stream, now) => _core.OpenAssignments(stream, nodeId, request.SessionId, now),
+            (stream, now) => _machine.OpenAssignments(stream, nodeId, request.SessionId, now),
             context.CancellationToken
         );
     }
@@ -156,10 +153,10 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     public override Task<HeartbeatResponse> Heartbeat(HeartbeatRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.Mailbox.InvokeAsync(() =>
-            _reactor.Step(now => new HeartbeatResponse
+        return _runner.Mailbox.InvokeAsync(() =>
+            _runner.Step(now => new HeartbeatResponse
             {
-                Period = Duration.FromTimeSpan(_core.OnHeartbeat(nodeId, request.SessionId, now)),
+                Period = Duration.FromTimeSpan(_machine.OnHeartbeat(nodeId, request.SessionId, now)),
             })
         );
     }
@@ -168,7 +165,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     {
         string nodeId = context.GetCaller().NodeId;
         return CallCoreAsync<UpdateTaskStatusResponse>(
-            (number, now) => _core.OnStatuses(number, nodeId, request.SessionId, request.Updates, now),
+            (number, now) => _machine.OnStatuses(number, nodeId, request.SessionId, request.Updates, now),
             context.CancellationToken
         );
     }
@@ -182,16 +179,16 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             {
                 if (restarts)
                 {
-                    _core.OnNodeRestart(number, nodeId, request.SessionId, now);
+                    _machine.OnNodeRestart(number, nodeId, request.SessionId, now);
                 }
                 else
                 {
-                    _core.OnNodeShutdown(number, nodeId, request.SessionId, now);
+                    _machine.OnNodeShutdown(number, nodeId, request.SessionId, now);
                 }
             },
             context.CancellationToken
         );
-        _reactor.Mailbox.Post(() => _link?.WatchQuorum(call));
+        _runner.Mailbox.Post(() => _link?.WatchQuorum(call));
         return call;
     }
 
@@ -200,15 +197,15 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     /// This manager serves no nodes, the node is not registered, or the session id is wrong.
     /// </exception>
     internal Task CheckSessionAsync(string nodeId, string sessionId) =>
-        _reactor.Mailbox.InvokeAsync(() => _reactor.Step(_ => _core.CheckSession(nodeId, sessionId)));
+        _runner.Mailbox.InvokeAsync(() => _runner.Step(_ => _machine.CheckSession(nodeId, sessionId)));
 
     public override Task<UpdateVolumeStatusResponse> UpdateVolumeStatus(UpdateVolumeStatusRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
         string[] released = [.. request.Updates.Where(static u => u.Unpublished).Select(static u => u.Id).Distinct()];
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
-            _reactor.Step(_ => _core.CheckSession(nodeId, request.SessionId));
+            _runner.Step(_ => _machine.CheckSession(nodeId, request.SessionId));
             if (released.Length > 0)
             {
                 await WriteAsync(new DispatcherCommand.ReleaseVolumes(nodeId, released), context.CancellationToken);
@@ -221,12 +218,12 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     public override Task Tasks(TasksRequest request, IServerStreamWriter<TasksMessage> responseStream, ServerCallContext context) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "the Tasks stream is not supported. Use Assignments");
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     // Passes a call to the state machine, which responds after the requested data was written.
     private Task<T> CallCoreAsync<T>(Action<long, DateTimeOffset> call, CancellationToken cancellationToken)
         where T : class, new() =>
-        _reactor.Mailbox.RunAsync(() => _reactor.WaitForResponseAsync<T>(_reactor.NextNumber(), call, cancellationToken));
+        _runner.Mailbox.RunAsync(() => _runner.WaitForResponseAsync<T>(_runner.NextNumber(), call, cancellationToken));
 
     // The agent of a manager connects to the manager on its own machine, often with a loopback address. Others cannot reach the node there.
     private string GetAddress(ICallerIdentity caller)
@@ -261,17 +258,17 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     private void UpdateStatistics()
     {
-        Volatile.Write(ref _connectedNodes, _core.ConnectedNodes);
-        Volatile.Write(ref _lostNodes, _core.LostNodes);
+        Volatile.Write(ref _connectedNodes, _machine.ConnectedNodes);
+        Volatile.Write(ref _lostNodes, _machine.LostNodes);
     }
 
     // The method returns void, because no caller waits for it. It continues in the mailbox and reports every result.
-    private async void RequestSecret(DispatcherOutput.RequestSecret request)
+    private async Task RequestSecretAsync(DispatcherOutput.RequestSecret request)
     {
         ByteString data = ByteString.Empty;
         string? error = null;
-        using var limit = new CancellationTokenSource(DispatcherOptions.SecretTimeout, _reactor.Mailbox.Time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(_reactor.Stopping, limit.Token);
+        using var limit = new CancellationTokenSource(DispatcherOptions.SecretTimeout, _runner.Mailbox.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(_runner.Stopping, limit.Token);
         try
         {
             ISecretDriver driver = _options.SecretDriver
@@ -291,21 +288,21 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             error = e.Message.ReplaceLineEndings(" ");
         }
 
-        _reactor.Step(now => _core.OnSecret(request.Request, data, error, now));
+        _runner.Step(now => _machine.OnSecret(request.Request, data, error, now));
     }
 
     // A node stops all tasks that are missing from its assignments. So this manager must first know all that the node's last manager knew.
     // The leader is notified of the connection earlier, because it waits only one second for a node.
-    private async void CatchUp(long stream, CancellationToken cancellationToken)
+    private async Task CatchUpAsync(long stream, CancellationToken cancellationToken)
     {
         try
         {
             await _group!.ReadAsync(cancellationToken);
-            _reactor.Step(now => _core.OnDrained(stream, now));
+            _runner.Step(now => _machine.OnDrained(stream, now));
         }
         catch (SwarmException e)
         {
-            _reactor.Close(stream, e);
+            _runner.Close(stream, e);
         }
         catch (OperationCanceledException)
         {
@@ -318,31 +315,31 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             ? _link.WriteAsync(write, cancellationToken)
             : _writer.SubmitAsync(command.Name, command.Apply, cancellationToken);
 
-    private async void CheckManager(DispatcherOutput.CheckManager check)
+    private async Task CheckManagerAsync(DispatcherOutput.CheckManager check)
     {
         if (check.NodeIds.Count > 0 && _group is not null && await _group.HasEndedAsync(check.ManagerId))
         {
-            _reactor.Step(now => _core.OnManagerEnded(check.NodeIds, now));
+            _runner.Step(now => _machine.OnManagerEnded(check.NodeIds, now));
         }
     }
 
-    private async void CheckFormerLeader()
+    private async Task CheckFormerLeaderAsync()
     {
         if (_group is not null && await _group.FindEndedLeaderAsync() is { } nodeId)
         {
-            _reactor.Step(now => _core.OnFormerLeaderEnded(nodeId, now));
+            _runner.Step(now => _machine.OnFormerLeaderEnded(nodeId, now));
         }
     }
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
             case DispatcherOutput.Post post:
-                _reactor.Run(
+                _runner.Run(
                     post.Command.Name,
-                    () => WriteAsync(post.Command, _reactor.Stopping),
-                    (error, now) => _core.OnPosted(post.Id, error, now)
+                    () => WriteAsync(post.Command, _runner.Stopping),
+                    (error, now) => _machine.OnPosted(post.Id, error, now)
                 );
                 break;
             case DispatcherOutput.Report report:
@@ -352,16 +349,16 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                 _link!.Close();
                 break;
             case DispatcherOutput.ExpectLeader:
-                _reactor.Step(_core.ExpectLeader);
+                _runner.Step(_machine.ExpectLeader);
                 break;
             case DispatcherOutput.CheckManager check:
-                CheckManager(check);
+                _runner.Mailbox.Observe(CheckManagerAsync(check));
                 break;
             case DispatcherOutput.CheckFormerLeader:
-                CheckFormerLeader();
+                _runner.Mailbox.Observe(CheckFormerLeaderAsync());
                 break;
             case DispatcherOutput.RequestSecret request:
-                RequestSecret(request);
+                _runner.Mailbox.Observe(RequestSecretAsync(request));
                 break;
         }
     }

@@ -78,6 +78,7 @@ internal sealed class HostPlanner
         {
             Authority = authority,
             Reason = result.Error,
+IsRateLimit = result.IsRateLimit,
             Count = count,
             FailedAt = now.ToTimestamp(),
             RetryAt = (now + delay).ToTimestamp(),
@@ -96,7 +97,7 @@ internal sealed class HostPlanner
         return (
             next,
             plan.Select(static s => s.Failure)
-                .Where(f => f is not null && f.Reason.StartsWith(AcmeClient.LimitReached, StringComparison.Ordinal) && IsPlausible(f, now))
+                .Where(f => f is { IsRateLimit: true } && IsPlausible(f, now))
                 .Select(static f => new[] { f.RetryAt.ToDateTimeOffset(), f.FailedAt.ToDateTimeOffset() + MaxPause }.Min())
                 .Append(next.NextAttemptAt.ToDateTimeOffset())
                 .Max()

@@ -14,8 +14,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
 {
-    private readonly LogBrokerCore _core;
-    private readonly Reactor _reactor;
+    private readonly LogBrokerMachine _machine;
+    private readonly LeaderMachineRunner _runner;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -28,12 +28,12 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        _core = new LogBrokerCore(options, ids);
-        _reactor = new Reactor(writer, mailbox, _core, logger);
+        _machine = new LogBrokerMachine(options, ids);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
     public override Task ListenSubscriptions(
         ListenSubscriptionsRequest request,
@@ -42,15 +42,15 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
+        return _runner.ServeAsync(responseStream, (stream, _) => _machine.Listen(stream, nodeId), context.CancellationToken);
     }
 
     public override Task<PublishLogsResponse> PublishLogs(IAsyncStreamReader<PublishLogsMessage> requestStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
-            long number = _reactor.NextNumber();
+            long number = _runner.NextNumber();
             try
             {
                 while (await requestStream.MoveNext(context.CancellationToken))
@@ -60,27 +60,27 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
             }
             finally
             {
-                _reactor.Step(now => _core.OnPublisherClosed(number, nodeId, now));
+                _runner.Step(now => _machine.OnPublisherClosed(number, nodeId, now));
             }
 
             return new PublishLogsResponse();
         });
     }
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     internal Task SubscribeAsync(
         SubscribeLogsRequest request,
         IServerStreamWriter<SubscribeLogsMessage> writer,
         CancellationToken cancellationToken
-    ) => _reactor.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
+    ) => _runner.ServeAsync(writer, (stream, now) => _machine.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
 
     private async Task PublishAsync(long number, string nodeId, PublishLogsMessage message, CancellationToken cancellationToken)
     {
-        while (!_reactor.Step(now => _core.Publish(number, nodeId, message, now)))
+        while (!_runner.Step(now => _machine.Publish(number, nodeId, message, now)))
         {
             // While this call waits, it reads no messages. The node's stream becomes full, so the node also waits.
-            await _reactor.WaitForResponseAsync<object>(number, input: null, cancellationToken);
+            await _runner.WaitForResponseAsync<object>(number, input: null, cancellationToken);
         }
     }
 }

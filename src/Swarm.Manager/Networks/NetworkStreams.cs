@@ -38,7 +38,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <summary>The number of changes that were sent to nodes.</summary>
     public long ChangesSent { get; private set; }
 
-    public ReactorOutputs Outputs { get; } = new();
+    public MachineOutputs Outputs { get; } = new();
 
     /// <summary>
     /// Waits for a node that may connect soon. Until then, it may still send new connections to a task that stops.
@@ -55,7 +55,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <summary>Opens the stream of a node, and closes its previous stream. The node receives the complete state.</summary>
     public void Open(long number, Node node, IStoreReader view, DateTimeOffset now)
     {
-        Disconnect(node.Id, ReactorErrors.MustDisconnect());
+        Disconnect(node.Id, LeaderErrors.MustDisconnect());
         var opened = new FollowingNode(node.Id, number);
         Add(opened, GetNetworks(node));
         _byStream.Add(number, opened);

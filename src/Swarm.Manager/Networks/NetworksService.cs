@@ -20,8 +20,8 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     public const string Feature = "networks";
 
     private readonly DispatcherService _dispatcher;
-    private readonly NetworksCore _core;
-    private readonly Reactor _reactor;
+    private readonly NetworksMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private int _followingNodes;
     private long _changesSent;
 
@@ -43,19 +43,19 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _dispatcher = dispatcher;
-        _core = new NetworksCore(options);
-        _reactor = new Reactor(writer, mailbox, _core, logger) { AfterStep = UpdateStatistics };
+        _machine = new NetworksMachine(options);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger) { AfterStep = UpdateStatistics };
     }
 
     /// <summary>Gets the numbers of streams and changes.</summary>
     public NetworkStreamStatistics Statistics => new(Volatile.Read(ref _followingNodes), Volatile.Read(ref _changesSent));
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
     public ServerServiceDefinition Bind() => ServerServiceDefinition.CreateBuilder().AddMethod(NetworkMethods.Follow, FollowAsync).Build();
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     private async Task FollowAsync(
         IAsyncStreamReader<FollowNetworksRequest> requests,
@@ -77,13 +77,13 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
             await _dispatcher.CheckSessionAsync(nodeId, first.SessionId);
         }
 
-        await _reactor.ServeAsync(
+        await _runner.ServeAsync(
             responses,
             (stream, now) =>
             {
-                _core.Open(stream, nodeId, now);
-                _core.SetStopping(nodeId, first.StoppingTasks, now);
-                _ = _reactor.ReadAsync(
+                _machine.Open(stream, nodeId, now);
+                _machine.SetStopping(nodeId, first.StoppingTasks, now);
+                _ = _runner.ReadAsync(
                     stream,
                     requests,
                     (request, time) => OnRequest(stream, nodeId, request, time),
@@ -98,18 +98,18 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     {
         if (request.SessionId.Length > 0)
         {
-            _core.SetStopping(nodeId, request.StoppingTasks, now);
+            _machine.SetStopping(nodeId, request.StoppingTasks, now);
         }
         else
         {
-            _core.OnApplied(stream, request.Applied, now);
+            _machine.OnApplied(stream, request.Applied, now);
         }
     }
 
     private void UpdateStatistics()
     {
-        Volatile.Write(ref _followingNodes, _core.FollowingNodes);
-        Volatile.Write(ref _changesSent, _core.ChangesSent);
+        Volatile.Write(ref _followingNodes, _machine.FollowingNodes);
+        Volatile.Write(ref _changesSent, _machine.ChangesSent);
     }
 }
 

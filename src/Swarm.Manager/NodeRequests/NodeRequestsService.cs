@@ -16,8 +16,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
 {
-    private readonly NodeRequestsCore _core;
-    private readonly Reactor _reactor;
+    private readonly NodeRequestsMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private readonly Dictionary<string, ExecRelay> _execs = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
 
@@ -33,12 +33,12 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _logger = logger ?? NullLogger.Instance;
-        _core = new NodeRequestsCore(options, ids);
-        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
+        _machine = new NodeRequestsMachine(options, ids);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
     public override Task Follow(
         FollowNodeRequestsRequest request,
@@ -47,9 +47,9 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.ServeAsync(
+        return _runner.ServeAsync(
             responseStream,
-            (stream, now) => _core.Follow(stream, nodeId, now, request.HasScaledServices),
+            (stream, now) => _machine.Follow(stream, nodeId, now, request.HasScaledServices),
             context.CancellationToken
         );
     }
@@ -61,7 +61,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
             if (!await requestStream.MoveNext(context.CancellationToken))
             {
@@ -69,7 +69,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
             }
 
             string execId = requestStream.Current.ExecId;
-            _reactor.StepOrThrow(_ => _core.ConnectExec(execId, nodeId));
+            _runner.StepOrThrow(_ => _machine.ConnectExec(execId, nodeId));
             await _execs[execId].ServeNodeAsync(new ExecRelay.NodeSide(requestStream, responseStream), context.CancellationToken);
         });
     }
@@ -77,18 +77,18 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     public override async Task<ReportUsageResponse> ReportUsage(ReportUsageRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return await _reactor.Mailbox.InvokeAsync(() =>
-            _reactor.Step(now =>
+        return await _runner.Mailbox.InvokeAsync(() =>
+            _runner.Step(now =>
             {
-                _core.ReportUsage(nodeId, request.Tasks, now);
+                _machine.ReportUsage(nodeId, request.Tasks, now);
                 return new ReportUsageResponse();
             })
         );
     }
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    internal void SetScaledServices(ScaledServices? list) => _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetScaledServices(list)));
+    internal void SetScaledServices(ScaledServices? list) => _runner.Mailbox.Post(() => _runner.Step(_ => _machine.SetScaledServices(list)));
 
     internal Task ExecAsync(
         IAsyncStreamReader<ExecRequest> requests,
@@ -97,14 +97,14 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     )
     {
         ICallerIdentity caller = context.GetCaller();
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
             if (!await requests.MoveNext(context.CancellationToken) || requests.Current.Start is not { } start)
             {
                 throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the program to start");
             }
 
-            string execId = _reactor.Step(now => _core.StartExec(start, now));
+            string execId = _runner.Step(now => _machine.StartExec(start, now));
             var relay = new ExecRelay(start, requests, responses);
             _execs.Add(execId, relay);
             LogExec(_logger, Describe(caller), start.Command[0], start.TaskId);
@@ -115,15 +115,15 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
             finally
             {
                 _execs.Remove(execId);
-                _reactor.Step(_ => _core.EndExec(execId));
+                _runner.Step(_ => _machine.EndExec(execId));
             }
         });
     }
 
     internal Task ReadUsageAsync(ReadUsageRequest request, IServerStreamWriter<UsageReport> writer, CancellationToken cancellationToken) =>
-        _reactor.ServeAsync(writer, (stream, now) => _core.ReadUsage(stream, request, now), cancellationToken);
+        _runner.ServeAsync(writer, (stream, now) => _machine.ReadUsage(stream, request, now), cancellationToken);
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         (string id, SwarmException reason) = (ExecFailure)output;
         _execs.GetValueOrDefault(id)?.Fail(reason);

@@ -21,7 +21,10 @@ internal sealed class ConstraintEnforcer : IController
     /// <summary>The status message of a rejected task.</summary>
     public const string Message = TaskFacts.RejectionMessage;
 
-    private const string ConstraintsNotMet = "assigned node no longer meets constraints";
+    /// <summary>The label of a task that was rejected because its node could not start it.</summary>
+public const string MovedLabel = "swarm.ext.v1.could-not-start";
+
+private const string ConstraintsNotMet = "assigned node no longer meets constraints";
     private const string ResourcesMissing = "assigned node no longer has the resources that its tasks reserve";
     private const string CannotStart = "assigned node cannot start the task now";
 
@@ -83,8 +86,9 @@ internal sealed class ConstraintEnforcer : IController
                 yield return (task, ResourcesMissing);
             }
             else if (IsWaiting(task) && CanMove(task, node, service, head))
-            {
-                yield return (task, CannotStart);
+{
+Annotations annotations = task.Annotations ?? new Annotations();
+yield return (task.WithAnnotations(annotations.WithLabels([.. annotations.Labels, new(MovedLabel, "")])), CannotStart);
             }
             else
             {
@@ -93,11 +97,12 @@ internal sealed class ConstraintEnforcer : IController
         }
     }
 
-    private static bool IsWaiting(ClusterTask task) =>
+    // An agent reports an error without the end of the task while it waits for something.
+private static bool IsWaiting(ClusterTask task) =>
         task.Slot != 0
         && UsesNode(task)
         && task.ObservedState() < TaskState.Starting
-        && task.Status.Err.StartsWith(NodeProblems.WaitingPrefix, StringComparison.Ordinal);
+        && task.Status.Err.Length > 0;
 
     // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
     // problem or no free resources. Then more new tasks would not help. Only the task history shows that the slot has moved.
@@ -106,7 +111,7 @@ internal sealed class ConstraintEnforcer : IController
         && task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
         && head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 }
         && !head.TasksBySlot(task.ServiceId, task.Slot)
-            .Any(t => t.IsRejectedByManager() && t.Status.Err == CannotStart && Equals(t.SpecVersion, task.SpecVersion))
+            .Any(t => t.Annotations?.Labels.ContainsKey(MovedLabel) == true && Equals(t.SpecVersion, task.SpecVersion))
         && head.All<Node>()
             .Any(node =>
                 NodeRules.AcceptsTasks(node)

@@ -8,11 +8,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that receives the load of services. It runs <see cref="ScalingCore"/> in its mailbox. Thread-safe.</summary>
+/// <summary>The gRPC service that receives the load of services. It runs <see cref="ScalingMachine"/> in its mailbox. Thread-safe.</summary>
 internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
 {
-    private readonly ScalingCore _core;
-    private readonly Reactor _reactor;
+    private readonly ScalingMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private readonly ServiceAdmission _admission;
     private readonly Action<ScaledServices?> _publish;
     private readonly ILogger _logger;
@@ -26,30 +26,30 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     public ScalingService(StoreWriter writer, ServiceAdmission admission, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
     {
         _admission = admission;
-        _core = new ScalingCore(() => writer.Committed);
+        _machine = new ScalingMachine(() => writer.Committed);
         _publish = publish;
         _logger = logger;
-        _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
     public override async Task<ReportLoadResponse> Report(ReportLoadRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return await _reactor.Mailbox.InvokeAsync(() =>
-            _reactor.Step(now =>
+        return await _runner.Mailbox.InvokeAsync(() =>
+            _runner.Step(now =>
             {
-                _core.Report(nodeId, request.Services, now);
+                _machine.Report(nodeId, request.Services, now);
                 return new ReportLoadResponse();
             })
         );
     }
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         if (output is not ScalingWrite write)
         {
@@ -59,7 +59,7 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
 
         bool isWritten = false;
         string name = write.Service.Spec.Annotations.Name;
-        _reactor.Post(
+        _runner.Post(
             "scaling",
             tx => isWritten = write.Apply(tx, _admission),
             (error, now) =>
@@ -67,7 +67,7 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
                 isWritten &= error is null;
                 if (write.Decision is { } decision)
                 {
-                    _core.OnWritten(write.Service.Id, isWritten, now);
+                    _machine.OnWritten(write.Service.Id, isWritten, now);
                     if (isWritten)
                     {
                         LogScaled(_logger, name, decision.FromReplicas, decision.ToReplicas, decision.Reason);

@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// <param name="Service">The service at the time of the decision.</param>
 /// <param name="Decision">The new number of replicas, or null.</param>
 /// <param name="Problem">The new problem, or null.</param>
-internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, ScalingProblem? Problem) : ReactorOutput
+internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, ScalingProblem? Problem) : MachineOutput
 {
     /// <summary>Gets what scaling has done with a service.</summary>
     public static ScalingStatus ReadStatus(IStoreReader state, string serviceId) =>

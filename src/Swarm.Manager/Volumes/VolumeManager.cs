@@ -9,12 +9,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Creates, attaches, detaches and deletes cluster volumes while this manager is the leader. The I/O adapter of <see cref="VolumesCore"/>.
+/// Creates, attaches, detaches and deletes cluster volumes while this manager is the leader. The I/O adapter of <see cref="ClusterVolumesMachine"/>.
 /// </summary>
 internal sealed partial class VolumeManager : IStartable
 {
-    private readonly VolumesCore _core = new();
-    private readonly Reactor _reactor;
+    private readonly ClusterVolumesMachine _machine = new();
+    private readonly LeaderMachineRunner _runner;
     private readonly IVolumePlugins? _plugins;
     private readonly TimeSpan _timeout;
     private readonly ILogger _logger;
@@ -30,22 +30,22 @@ internal sealed partial class VolumeManager : IStartable
         _plugins = plugins;
         _timeout = timeout;
         _logger = logger;
-        _reactor = new Reactor(writer, mailbox, _core, logger, call => Run((VolumeCall)call));
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, call => mailbox.Observe(RunAsync((VolumeCall)call)));
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     // The method returns void, because no caller waits for it. It reports every result to the state machine.
-    private async void Run(VolumeCall call)
+    private async Task RunAsync(VolumeCall call)
     {
         string plugin = call.Volume.Spec?.Driver?.Name ?? "";
 
         // A late call could attach a volume that the next leader has already detached.
-        CancellationToken leading = _reactor.Leading;
-        using var limit = new CancellationTokenSource(_timeout, _reactor.Mailbox.Time);
+        CancellationToken leading = _runner.Leading;
+        using var limit = new CancellationTokenSource(_timeout, _runner.Mailbox.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, leading);
         Action<IStoreTransaction> write;
         bool isDone = true;
@@ -74,7 +74,7 @@ internal sealed partial class VolumeManager : IStartable
             write = isDone ? tx => VolumeWrites.Remove(tx, call.Volume.Id) : tx => VolumeWrites.SetProblem(tx, call.Action, reason);
         }
 
-        _reactor.Post("volume." + NameOf(call.Action.Kind), write, (error, now) => _core.OnEnded(call, isDone && error is null, now));
+        _runner.Post("volume." + NameOf(call.Action.Kind), write, (error, now) => _machine.OnEnded(call, isDone && error is null, now));
     }
 
     // Returns the write for the result of the call.

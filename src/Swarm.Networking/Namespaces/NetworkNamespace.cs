@@ -122,23 +122,7 @@ public sealed class NetworkNamespace : IDisposable
         }
     }
 
-    /// <summary>Gives a namespace another name. An interrupted call can be repeated.</summary>
-    /// <param name="name">The current name.</param>
-    /// <param name="newName">The new name. No other namespace can have it.</param>
-    /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    internal static void Rename(string name, string newName)
-    {
-        if (!Exists(newName))
-        {
-            new FileStream(PathOf(newName), FileMode.Create).Dispose();
-            if (LibC.mount(PathOf(name), PathOf(newName), null, Linux.MS_BIND, 0) < 0)
-            {
-                throw Failed("rename the network namespace", name);
-            }
-        }
-
-        Delete(name);
-    }
+    
 
     /// <summary>
     /// Runs a function inside the namespace. The function gets its own thread, because a thread of the thread pool would stay in the

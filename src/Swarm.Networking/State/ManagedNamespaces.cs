@@ -134,10 +134,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
                 if (NetworkNamespace.Exists(name))
                 {
                     using ManagedNamespace managed = OpenExisting(name, owner);
-                    if (TryRename(name, managed.Kernel, desired))
-                    {
-                        continue;
-                    }
+                    
 
                     managed.Kernel.RemoveLinks();
                 }
@@ -165,20 +162,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         Host.Dispose();
     }
 
-    // Earlier versions named a namespace only after its network, without the number. Its containers cannot get new links, so it stays.
-    private static bool TryRename(string name, NamespaceKernel kernel, IReadOnlyCollection<string> desired)
-    {
-        string? current = desired.FirstOrDefault(d =>
-            d.StartsWith(name + ".", StringComparison.Ordinal) && kernel.HasLink("vx" + d[(name.Length + 1)..])
-        );
-        if (current is null || (NetworkNamespace.Exists(current) && !kernel.Namespace.IsAt(PathOf(current))))
-        {
-            return false;
-        }
-
-        NetworkNamespace.Rename(name, current);
-        return true;
-    }
+    
 
     private static string PathOf(string name) => name.Contains('/', StringComparison.Ordinal) ? name : NetworkNamespace.PathOf(name);
 

@@ -34,7 +34,7 @@ public sealed partial class TcpRaftTransport
         }
 
         _listener = socket;
-        Run(stop => AcceptAsync(socket, stop));
+        _ = RunAsync(stop => AcceptAsync(socket, stop));
     }
 
     private async Task AcceptAsync(Socket listener, CancellationToken stop)
@@ -46,7 +46,7 @@ public sealed partial class TcpRaftTransport
                 Socket caller = await listener.AcceptAsync(stop);
                 if (Interlocked.Increment(ref _connections) <= MaxConnections)
                 {
-                    Run(stop => ServeAsync(caller, stop));
+                    _ = RunAsync(stop => ServeAsync(caller, stop));
                     continue;
                 }
 

@@ -12,7 +12,7 @@ public sealed partial class TcpRaftTransport
     public void SendSnapshot(RaftMessage message, Func<Stream?> open)
     {
         ArgumentNullException.ThrowIfNull(open);
-        Run(stop => SendSnapshotAsync(message, open, stop));
+        _ = RunAsync(stop => SendSnapshotAsync(message, open, stop));
     }
 
     private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open, CancellationToken stop)

@@ -198,12 +198,12 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
             _links.Add((id, entries), link);
         }
 
-        Run(link.RunAsync);
+        _ = RunAsync(link.RunAsync);
         return link;
     }
 
     /// <summary>Runs work in the background. <see cref="DisposeAsync"/> cancels it and waits for it.</summary>
-    private async void Run(Func<CancellationToken, Task> work)
+    private async Task RunAsync(Func<CancellationToken, Task> work)
     {
         lock (_gate)
         {

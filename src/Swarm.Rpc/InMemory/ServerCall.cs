@@ -60,7 +60,7 @@ internal sealed class ServerCall
         if (link.Listener?.Methods.Find(method) is { } handler)
         {
             // Post the first steps of the service separately, so that they do not delay the next transmissions on the connection.
-            mailbox.Post(() => _ = call.RunAsync(handler, context));
+            mailbox.Post(() => call.RunAsync(handler, context));
         }
         else
         {

@@ -21,8 +21,7 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AcmeClient : IDisposable
 {
-    /// <summary>The first words of the error if the authority limits the requests.</summary>
-    public const string LimitReached = "a limit of the authority is reached";
+    private const string RateLimitReason = "rate-limit";
 
     /// <summary>The largest accepted difference between our clock and the clock of the authority.</summary>
     public static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
@@ -104,7 +103,7 @@ public sealed class AcmeClient : IDisposable
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
-            return new AcmeResult("", Describe(e, settings.Url, time), client?._retryAfter ?? default);
+            return new AcmeResult("", Describe(e, settings.Url, time), client?._retryAfter ?? default, e is SwarmException { Reason: RateLimitReason });
         }
         finally
         {
@@ -378,14 +377,21 @@ public sealed class AcmeClient : IDisposable
         }
     }
 
-    private Response RequireSuccess(Response response) =>
-        (int)response.Status is >= 200 and < 300
-            ? response
-            : throw Failure(
-                (string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests
-                    ? $"{LimitReached}: {Detail(response.Problem)}"
-                    : $"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {Detail(response.Problem)}"
-            );
+    private Response RequireSuccess(Response response)
+{
+if ((int)response.Status is >= 200 and < 300)
+{
+return response;
+}
+
+string detail = Detail(response.Problem);
+if ((string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests)
+{
+throw new SwarmException(SwarmErrorCode.Unavailable, $"a limit of the authority is reached: {detail}") { Reason = RateLimitReason };
+}
+
+throw Failure($"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {detail}");
+}
 
     private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
     {

@@ -17,5 +17,6 @@ namespace Swarm.Rpc.Internal;
 /// <param name="Pem">The certificate, its chain and its private key. Empty after a failure.</param>
 /// <param name="Error">The reason for the failure, and what to do. Empty after a success.</param>
 /// <param name="RetryAfter">The time during which the authority accepts no further request. Zero if it named none.</param>
+/// <param name="IsRateLimit">True if the authority rejected the request because of a rate limit.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default);
+public sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default, bool IsRateLimit = false);

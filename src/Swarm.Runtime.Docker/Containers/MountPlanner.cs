@@ -165,8 +165,7 @@ internal static class MountPlanner
         {
             SizeBytes = options.SizeBytes > 0 ? options.SizeBytes : null,
 
-            // The bits are those of Unix. Specs of earlier versions of this project can contain the bits of Go.
-            Mode = options.Mode != 0 ? (options.Mode & 0xFFF) | (uint)GoFileMode.ToUnix(options.Mode) : null,
+            Mode = options.Mode != 0 ? options.Mode & 0xFFF : null,
             Options = HasOptions(options) ? ReadOptions(options.Options) : null,
         };
 

@@ -86,7 +86,7 @@ internal sealed class InProcessRun : IDisposable
             _mailbox = mailbox;
         }
 
-        mailbox.Post(async void () =>
+        mailbox.Post(async () =>
         {
             try
             {

@@ -19,7 +19,9 @@ namespace Swarm.Testing;
 public sealed class ClusterHistoryChecker : IDisposable
 {
     private const int MaxStoredServices = 1000;
-    private readonly FeedReader _feed;
+    private readonly int _capacity;
+private FeedReader _feed;
+private ulong _index;
     private readonly Dictionary<(string Id, ulong Version), Service> _services = [];
     private readonly Queue<(string Id, ulong Version)> _order = [];
     private readonly HashSet<string> _startFirst = new(StringComparer.Ordinal);
@@ -30,17 +32,9 @@ public sealed class ClusterHistoryChecker : IDisposable
     public ClusterHistoryChecker(StoreWriter writer, int capacity = 100_000)
     {
         ArgumentNullException.ThrowIfNull(writer);
-        _feed = writer.Feed.Subscribe(capacity);
-
-        // The first item is the current state. Changes follow it, and the checks start with them.
-        while (_feed.TryRead(out FeedItem? item))
-        {
-            foreach (Service service in item.View.All<Service>())
-            {
-                StoreOrder(service);
-            }
-        }
-    }
+        _capacity = capacity;
+_feed = Subscribe(writer);
+}
 
     /// <summary>Gets the number of checked changes.</summary>
     public long Changes { get; private set; }
@@ -55,6 +49,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         while (_feed.TryRead(out FeedItem? item))
         {
             Require(!item.IsReset, $"index {item.Index}: too many entries were committed between two checks");
+_index = item.Index;
             foreach (Service service in item.Changes.Select(static c => c.New).OfType<Service>())
             {
                 StoreOrder(service);
@@ -86,8 +81,35 @@ public sealed class ClusterHistoryChecker : IDisposable
         );
     }
 
-    /// <inheritdoc/>
+    /// <summary>Checks the remaining entries of a manager that has crashed, and continues with the writer of its next start.</summary>
+/// <param name="writer">The new writer.</param>
+/// <exception cref="InvalidOperationException">A rule was broken, or the new writer lacks a committed entry.</exception>
+public void Follow(StoreWriter writer)
+{
+ArgumentNullException.ThrowIfNull(writer);
+Check();
+Require(writer.Committed.Index >= _index, $"index {_index} was committed, but the log ends at {writer.Committed.Index} now");
+_feed.Dispose();
+_feed = Subscribe(writer);
+}
+
+/// <inheritdoc/>
     public void Dispose() => _feed.Dispose();
+
+private FeedReader Subscribe(StoreWriter writer)
+{
+// The first item is the current state. Changes follow it, and the checks start with them.
+FeedReader feed = writer.Feed.Subscribe(_capacity);
+while (feed.TryRead(out FeedItem? item))
+{
+foreach (Service service in item.View.All<Service>())
+{
+StoreOrder(service);
+}
+}
+
+return feed;
+}
 
     private static void Require([DoesNotReturnIf(false)] bool condition, string message)
     {

@@ -37,7 +37,7 @@ internal sealed class TestNodeProgram : IAsyncDisposable
         services.AddSingleton(dependencies.Tasks);
         services.AddSingleton(dependencies.Transport);
         services.AddSingleton(dependencies.Manager);
-        services.AddSingleton(dependencies.ManagerState!);
+        services.AddSingleton(dependencies.ManagerState);
         foreach (IExecutor executor in dependencies.Executors)
         {
             services.AddSingleton(executor);

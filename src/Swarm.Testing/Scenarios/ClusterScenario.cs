@@ -47,7 +47,7 @@ public sealed class ClusterScenario
                 Seed = options.Seed,
                 Workers = options.Nodes - 1,
                 MaxClockOffset = options.MaxClockOffset,
-                Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = options.MaxCommitDelay },
+                MaxCommitDelay = options.MaxCommitDelay,
                 Network = new SimulatedNetworkOptions
                 {
                     LossProbability = options.LossProbability,
@@ -127,9 +127,7 @@ public sealed class ClusterScenario
         _checker.Check();
         RequireValidWorkload();
         RequireFewWrites();
-        _faults["log: terms ended"] = _cluster.TermsEnded;
-        _faults["log: entries lost"] = _cluster.EntriesLost;
-        _faults["log: entries late"] = _cluster.EntriesCommittedLate;
+        _faults["writes interrupted"] = _cluster.InterruptedWrites;
         return new ClusterScenarioResult(
             _options.Seed,
             _cluster.Loop.Trace.Hash,
@@ -147,7 +145,7 @@ public sealed class ClusterScenario
     private void RunRandomStep()
     {
         SimulatedClusterNode worker = _cluster.Nodes[1 + _random.Next(_cluster.Nodes.Count - 1)];
-        switch (_random.Next(16))
+        switch (_random.Next(17))
         {
             case 0 or 1 when worker.IsUp:
                 Count("agent crashes");
@@ -186,7 +184,10 @@ public sealed class ClusterScenario
             case 13 or 14:
                 LoseLeadershipDuring(Scale);
                 break;
-            default:
+            case 15:
+CrashManager();
+break;
+default:
                 FailTasks();
                 break;
         }
@@ -210,7 +211,19 @@ public sealed class ClusterScenario
         request();
     }
 
-    private T CallWithRetries<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null) => _calls.Run(call, findResult);
+    // The power fails while the controllers write the changes that follow from a request.
+private void CrashManager()
+{
+Count("manager crashes");
+Scale();
+_cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, _options.MaxCommitDelay * 2));
+_cluster.Crash(_cluster.Manager);
+_cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
+_cluster.Restart(_cluster.Manager);
+_checker.Follow(_cluster.Manager.Node!.Manager!.Writer);
+}
+
+private T CallWithRetries<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null) => _calls.Run(call, findResult);
 
     private void RestartIfCrashed(SimulatedClusterNode worker)
     {

@@ -13,7 +13,7 @@ internal sealed class RecordingObserver : IAgentObserver
 
     public void OnSessionOpened(string sessionId, string manager) => Events.Add($"opened {sessionId} {manager}");
 
-    public void OnSessionLost(SwarmErrorCode code, string reason) => Events.Add($"lost {code}");
+    public void OnSessionLost(SwarmException error) => Events.Add($"lost {error.Code}");
 
     public void OnExecutorDescribed(string executor, string problem)
     {

@@ -16,14 +16,14 @@ public sealed class TaskNetworkStepTests
     [Fact]
     public void Next_RunningTaskMustStop_DrainsOnceBeforeTheShutdown()
     {
-        TaskManagerCore core = Create(TaskState.Running, TaskState.Shutdown);
-        Assert.Equal(TaskStepKind.Drain, core.Next(_now).Kind);
-        core.Drained();
-        Operates(core, TaskOperation.Shutdown);
-        core.Ended(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
-        Save(core);
+        TaskManagerMachine machine = Create(TaskState.Running, TaskState.Shutdown);
+        Assert.Equal(TaskStepKind.Drain, machine.Next(_now).Kind);
+        machine.Drained();
+        Operates(machine, TaskOperation.Shutdown);
+        machine.Ended(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
+        Save(machine);
 
-        Assert.Equal(new TaskStep(TaskStepKind.Operate, TaskOperation.Shutdown), core.Next(_now + Second));
+        Assert.Equal(new TaskStep(TaskStepKind.Operate, TaskOperation.Shutdown), machine.Next(_now + Second));
     }
 
     [Theory]
@@ -35,14 +35,14 @@ public sealed class TaskNetworkStepTests
     [Fact]
     public void Terminate_DuringTheDrain_SkipsTheShutdown()
     {
-        TaskManagerCore core = Create(TaskState.Running, TaskState.Shutdown);
-        Assert.Equal(TaskStepKind.Drain, core.Next(_now).Kind);
-        Assert.False(core.IsTerminating);
-        core.Terminate();
-        Assert.True(core.IsTerminating);
-        core.Drained();
+        TaskManagerMachine machine = Create(TaskState.Running, TaskState.Shutdown);
+        Assert.Equal(TaskStepKind.Drain, machine.Next(_now).Kind);
+        Assert.False(machine.IsTerminating);
+        machine.Terminate();
+        Assert.True(machine.IsTerminating);
+        machine.Drained();
 
-        Operates(core, TaskOperation.Terminate);
+        Operates(machine, TaskOperation.Terminate);
     }
 
     [Fact]
@@ -50,47 +50,47 @@ public sealed class TaskNetworkStepTests
     {
         ClusterTask task = FakeNetworks.CreateTask("t1");
         task.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c1" } };
-        TaskManagerCore core = Create(task, TaskState.Running, isAssigned: true);
-        core.Drain();
-        core.Terminate();
-        Assert.False(core.IsTerminating);
-        Operates(core, TaskOperation.Wait);
+        TaskManagerMachine machine = Create(task, TaskState.Running, isAssigned: true);
+        machine.Drain();
+        machine.Terminate();
+        Assert.False(machine.IsTerminating);
+        Operates(machine, TaskOperation.Wait);
 
-        core.Unassign();
-        Save(core);
-        Assert.Equal(TaskStepKind.Drain, core.Next(_now).Kind);
+        machine.Unassign();
+        Save(machine);
+        Assert.Equal(TaskStepKind.Drain, machine.Next(_now).Kind);
     }
 
     [Fact]
     public void Next_WorkHasEnded_SavesTheStateAndThenReleases()
     {
-        TaskManagerCore core = Create(TaskState.Running, TaskState.Running);
-        core.Ended(TaskOutcome.Success(TaskOperation.Wait), false, default, _now);
-        Assert.Equal(TaskState.Complete, Save(core));
-        Assert.True(core.HasEnded);
-        Assert.False(core.IsFinished);
-        Assert.Equal(TaskStepKind.Release, core.Next(_now).Kind);
-        core.ReleaseEnded(true, _now);
+        TaskManagerMachine machine = Create(TaskState.Running, TaskState.Running);
+        machine.Ended(TaskOutcome.Success(TaskOperation.Wait), false, default, _now);
+        Assert.Equal(TaskState.Complete, Save(machine));
+        Assert.True(machine.HasEnded);
+        Assert.False(machine.IsFinished);
+        Assert.Equal(TaskStepKind.Release, machine.Next(_now).Kind);
+        machine.ReleaseEnded(true, _now);
 
-        Assert.True(core.IsFinished);
-        Assert.Equal(new TaskStep(TaskStepKind.Wait), core.Next(_now));
+        Assert.True(machine.IsFinished);
+        Assert.Equal(new TaskStep(TaskStepKind.Wait), machine.Next(_now));
     }
 
     [Fact]
     public void ReleaseEnded_KeepsFailing_IsGivenUpAfterFiveTriesAndTheTaskIsRemoved()
     {
-        TaskManagerCore core = Create(TaskState.Shutdown, TaskState.Remove, isAssigned: false);
+        TaskManagerMachine machine = Create(TaskState.Shutdown, TaskState.Remove, isAssigned: false);
         DateTimeOffset now = _now;
         for (int i = 0; i < 5; i++)
         {
-            Assert.Equal(TaskStepKind.Release, core.Next(now).Kind);
-            core.ReleaseEnded(false, now);
+            Assert.Equal(TaskStepKind.Release, machine.Next(now).Kind);
+            machine.ReleaseEnded(false, now);
             DateTimeOffset? next = i < 4 ? now + Second : null;
-            Assert.Equal(next, core.Next(now).Until);
+            Assert.Equal(next, machine.Next(now).Until);
             now += Second;
         }
 
-        Assert.Equal(TaskStepKind.Remove, core.Next(now).Kind);
+        Assert.Equal(TaskStepKind.Remove, machine.Next(now).Kind);
     }
 
     [Fact]
@@ -102,24 +102,24 @@ public sealed class TaskNetworkStepTests
         Operates(Create(task, TaskState.Running, isAssigned: true), TaskOperation.Shutdown);
     }
 
-    private static TaskManagerCore Create(TaskState state, TaskState desired, bool isAssigned = true) =>
+    private static TaskManagerMachine Create(TaskState state, TaskState desired, bool isAssigned = true) =>
         Create(FakeNetworks.CreateTask("t1", desired), state, isAssigned);
 
-    private static TaskManagerCore Create(ClusterTask task, TaskState state, bool isAssigned)
+    private static TaskManagerMachine Create(ClusterTask task, TaskState state, bool isAssigned)
     {
-        var core = new TaskManagerCore(new StoredTask(task, new ClusterTaskStatus { State = state }, isAssigned), true, Second);
-        core.ControllerCreated();
-        return core;
+        var machine = new TaskManagerMachine(new StoredTask(task, new ClusterTaskStatus { State = state }, isAssigned), true, Second);
+        machine.ControllerCreated();
+        return machine;
     }
 
-    private TaskState Save(TaskManagerCore core)
+    private TaskState Save(TaskManagerMachine machine)
     {
-        TaskStep step = core.Next(_now);
+        TaskStep step = machine.Next(_now);
         Assert.Equal(TaskStepKind.Save, step.Kind);
-        core.Saved(step.Value!);
+        machine.Saved(step.Value!);
         return step.Value!.Status!.State;
     }
 
-    private void Operates(TaskManagerCore core, TaskOperation operation) =>
-        Assert.Equal(new TaskStep(TaskStepKind.Operate, operation), core.Next(_now));
+    private void Operates(TaskManagerMachine machine, TaskOperation operation) =>
+        Assert.Equal(new TaskStep(TaskStepKind.Operate, operation), machine.Next(_now));
 }

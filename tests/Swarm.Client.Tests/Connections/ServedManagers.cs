@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -27,7 +28,7 @@ internal sealed class ServedManagers : IAsyncDisposable
         TimeProvider.System
     );
 
-    private readonly ThreadPoolMailbox _mailbox = new("manager", TimeProvider.System);
+    private readonly Mailbox _mailbox = new ThreadPoolMailboxFactory().Create("manager");
     private readonly LocalProposer _proposer;
     private readonly StoreWriter _writer;
     private readonly List<RpcServer> _servers = [];

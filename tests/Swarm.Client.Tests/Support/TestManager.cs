@@ -39,11 +39,11 @@ internal sealed class TestManager : IAsyncDisposable
         RootKey = ca.KeyPem;
         NodeCredentials credentials = ca.IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), Now);
         var source = new NodeCredentialsSource(credentials);
-        var mailbox = new ThreadPoolMailbox("manager", TimeProvider.System);
+        var mailbox = new ThreadPoolMailboxFactory(TimeProvider.System).Create("manager");
         _proposer = new LocalProposer(mailbox);
         Writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
-        _watch = new WatchService(Writer, new ThreadPoolMailbox("watch", TimeProvider.System), watches);
-        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailbox("host", TimeProvider.System));
+        _watch = new WatchService(Writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"), watches);
+        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,
             [

@@ -126,7 +126,7 @@ public sealed class CommandTests
         );
         (await manager.CtlAsync("node", "rm", "node-2")).FailedWith("node n2 is not down and can't be removed");
         (await manager.CtlAsync("node", "rm", "--force", "node-2")).Succeeded();
-        (await manager.CtlAsync("node", "promote", "node-1")).FailedWith("cannot be promoted");
+        (await manager.CtlAsync("node", "promote", "node-1")).Succeeded();
     }
 
     [Fact]

@@ -12,7 +12,7 @@ public sealed class SpecFormTests
         """{"mounts":[{"source":"/b","target":"/y/","bindOptions":{}},{"source":"/./a","target":"/x"}]}"""
     )]
     [InlineData(
-        """{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1049087}}]}""",
+"""{"mounts":[{"type":"TMPFS","target":"/t","tmpfsOptions":{"mode":1023}}]}""",
         """{"mounts":[{"type":"TMPFS","target":"/t","consistency":"CACHED","tmpfsOptions":{"mode":1023}}]}"""
     )]
     [InlineData("""{"env":["A=1","B=2"]}""", """{"env":["B=2","A=1"]}""")]
@@ -35,7 +35,7 @@ public sealed class SpecFormTests
         """{"mounts":[{"type":"VOLUME","source":"a","target":"/x"}]}""",
         """{"mounts":[{"type":"VOLUME","source":"a/","target":"/x"}]}"""
     )]
-    [InlineData("""{"mounts":[{"tmpfsOptions":{"mode":1049087}}]}""", """{"mounts":[{"tmpfsOptions":{"mode":511}}]}""")]
+    [InlineData("""{"mounts":[{"tmpfsOptions":{"mode":1023}}]}""", """{"mounts":[{"tmpfsOptions":{"mode":511}}]}""")]
     [InlineData("""{"env":["A=1","A=2"]}""", """{"env":["A=2","A=1"]}""")]
     [InlineData("""{"hosts":["10.0.0.1 a","10.0.0.2 a"]}""", """{"hosts":["10.0.0.2 a","10.0.0.1 a"]}""")]
     [InlineData("{}", """{"stopSignal":"TERM"}""")]

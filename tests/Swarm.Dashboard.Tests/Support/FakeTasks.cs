@@ -29,12 +29,12 @@ internal sealed class FakeTasks : Exec.ExecBase, IAsyncDisposable
         NodeCredentials credentials = ClusterCa
             .Create(issuer, now)
             .IssueCredentials("node", Api.NodeRole.Manager, "cluster", TimeSpan.FromDays(90), now);
-        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailbox("host", TimeProvider.System));
+        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,
             [Exec.BindService(this), Api.Ext.Clients.BindService(Clients)],
             new NodeCredentialsSource(credentials),
-            new ThreadPoolMailbox("manager", TimeProvider.System),
+            new ThreadPoolMailboxFactory(TimeProvider.System).Create("manager"),
             new InMemoryListenOptions { IsLocal = true }
         );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Google.Protobuf;
@@ -155,6 +157,7 @@ internal sealed class EngineCluster : IAsyncDisposable
                 Executors = [new InProcessExecutor(mailboxes)],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),
+ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                 Mailboxes = mailboxes,
             }
         );

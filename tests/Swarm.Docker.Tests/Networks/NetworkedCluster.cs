@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
 using System.Collections.Concurrent;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.DependencyInjection;
@@ -210,8 +211,12 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 o.Hostname = name;
                 o.StateDirectory = Path.Combine(_home, name);
                 o.Listen = _manager;
-                o.JoinFile = Path.Combine(_home, "cluster.join");
-                o.FirstNode = "host0";
+                if (node > 0)
+{
+o.JoinAddress = _manager;
+o.JoinToken = _hosts[0]!.Services.GetRequiredService<SwarmNode>().Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
+}
+
                 o.StopTasksOnShutdown = false;
                 o.EngineLabels[DataPath.AddressLabel] = AddressOf(node);
             })

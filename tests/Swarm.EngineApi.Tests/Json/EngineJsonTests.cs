@@ -101,8 +101,8 @@ public sealed class EngineJsonTests
     public void Write_Fraction_HasTheFormOfGo(float value, string text) => Assert.Equal(text, GoFloatConverter.Format(value));
 
     [Theory]
-    [InlineData("{bad", "invalid JSON: invalid character 'b' looking for beginning of object key string")]
-    [InlineData("""{"Name":"a" """, "invalid JSON: unexpected EOF")]
+    [InlineData("{bad", "invalid JSON: syntax error in line 1 at byte 2")]
+    [InlineData("""{"Name":"a" """, "invalid JSON: syntax error in line 1")]
     [InlineData(" ", "invalid JSON: got EOF while reading request body")]
     [InlineData("""{"Name":5}""", "invalid JSON: json: cannot unmarshal number into Go struct field Driver.Name of type string")]
     [InlineData("""{"Options":{"a":5}}""", "invalid JSON: the value of $.Options")]

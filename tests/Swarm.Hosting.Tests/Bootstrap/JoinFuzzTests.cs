@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
@@ -66,6 +68,7 @@ public sealed class JoinFuzzTests
                     Executors = [new InProcessExecutor(mailboxes)],
                     Identity = new InMemoryNodeIdentityStore(),
                     Tasks = new InMemoryTaskStateStore(),
+ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                     Transport = new InMemoryNodeTransport(host, mailboxes.Create("services")),
                     Manager = new()
                     {

@@ -15,14 +15,14 @@ public sealed class PeerListTests
     [InlineData("a b:port", PeersTests.Secret, "", "'b:port' is not an address of the form HOST:PORT (SwarmNodeOptions.Peers)")]
     [InlineData("a b", null, "", "openssl rand -hex 32")]
     [InlineData("a b", "only 31 characters, one missing", "", "at least 32 characters")]
-    [InlineData("a b", PeersTests.Secret, "cluster.join", "Peers replaces JoinFile")]
-    public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinFile, string words)
+    [InlineData("a b", PeersTests.Secret, "a:4242", "Peers replaces JoinAddress")]
+    public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinAddress, string words)
     {
         var options = new SwarmNodeOptions
         {
             Peers = peers.Split(' '),
             Secret = secret,
-            JoinFile = joinFile,
+            JoinAddress = joinAddress,
         };
 
         Assert.Contains(words, Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);

@@ -28,17 +28,7 @@ public sealed class IdentityChangeTests
 
         foreach (NodeRole role in new[] { NodeRole.Manager, NodeRole.Worker })
         {
-            cluster.Call(() =>
-                cluster.Manager.Node!.Manager!.Writer.SubmitAsync<bool>(
-                    "change the role",
-                    transaction =>
-                    {
-                        transaction.Update(transaction.Get<Node>(id)!.WithRole(role));
-                        return static _ => true;
-                    },
-                    CancellationToken.None
-                )
-            );
+            cluster.Call(() => cluster.Client.Nodes.UpdateAsync(id, spec => spec.DesiredRole = role));
 
             Assert.True(cluster.Loop.RunUntil(() => worker.Role == role, TimeSpan.FromMinutes(5)), $"not renewed as {role}");
             Assert.Equal(id, worker.NodeId);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent;
 using Swarm.Hosting.Internal;
@@ -23,6 +25,7 @@ public sealed class KnownManagersTests
                 Executors = [],
                 Identity = new InMemoryNodeIdentityStore(),
                 Tasks = new InMemoryTaskStateStore(),
+ManagerState = new ManagerStateDirectory("/state", new SimulatedDisk(1)),
                 Discovery = discovery,
                 Loggers = loggers,
             }

@@ -4,12 +4,10 @@ using Swarm.Hosting.Internal;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Tests that a node discovers managers again after its manager has moved.</summary>
-public sealed class RediscoveryTests : IDisposable
+public sealed class RediscoveryTests 
 {
     private const string OldAddress = "10.9.9.8:4242";
-    private readonly TemporaryDirectory _temporary = new();
-
-    public void Dispose() => _temporary.Dispose();
+    
 
     [Fact]
     public async Task Worker_ThatLostAllManagersItKnows_FindsTheNewAddressByDiscovery()
@@ -17,14 +15,13 @@ public sealed class RediscoveryTests : IDisposable
         using var kit = new NodeKit();
         await using SwarmNode manager = kit.Node("a", new InMemoryNodeIdentityStore(), NodeKit.Manager());
         InMemoryNodeIdentityStore identity = await JoinWithWorkerAsync(kit, manager);
-        string file = _temporary.At("cluster.join");
-        File.WriteAllText(file, $"manager {OldAddress}\n");
-        await using SwarmNode worker = kit.Node("b", identity, new SwarmNodeOptions(), discovery: new JoinFile(file), host: "b2");
+        var discovery = new ChangingDiscovery(OldAddress);
+        await using SwarmNode worker = kit.Node("b", identity, new SwarmNodeOptions(), discovery: discovery, host: "b2");
         await worker.StartAsync(TestContext.Current.CancellationToken);
         await Eventually.TrueAsync(() => worker.Status.Problem.Length > 0);
         Assert.DoesNotContain(NodeKit.ManagerAddress, identity.LoadManagers());
 
-        File.WriteAllText(file, $"manager {NodeKit.ManagerAddress}\n");
+        discovery.Address = NodeKit.ManagerAddress;
         await kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.SessionManager == NodeKit.ManagerAddress));
 
         Assert.Contains(NodeKit.ManagerAddress, identity.LoadManagers());
@@ -72,4 +69,11 @@ public sealed class RediscoveryTests : IDisposable
                 _ => new([NodeKit.ManagerAddress]),
             };
     }
+
+private sealed class ChangingDiscovery(string address) : IManagerDiscovery
+{
+public string Address { get; set; } = address;
+
+public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) => new([Address]);
+}
 }

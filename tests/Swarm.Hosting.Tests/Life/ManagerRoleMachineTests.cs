@@ -19,7 +19,7 @@ public sealed class ManagerRoleMachineTests
 
     public ManagerRoleMachineTests()
     {
-        _machine = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, requestsNewLog: false, _outputs);
+        _machine = new ManagerRoleMachine(NodeRole.Manager, hasData: true, requestsNewLog: false, _outputs);
         Start();
     }
 

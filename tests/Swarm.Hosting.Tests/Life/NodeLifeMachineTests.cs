@@ -12,7 +12,7 @@ public sealed class NodeLifeMachineTests
 {
     private static readonly SwarmException Rejected = new(SwarmErrorCode.FailedPrecondition, "rejected");
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
-    private readonly NodeLifeMachine _machine = new(followsRole: true, StartTimeout);
+    private readonly NodeLifeMachine _machine = new(StartTimeout);
     private DateTimeOffset _now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     // A manager part starts from its own log, so its start does not show that the other managers accept the node.
@@ -20,7 +20,7 @@ public sealed class NodeLifeMachineTests
     public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
     {
         List<NodeLifeOutput> outputs = [];
-        var manager = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, requestsNewLog: false, outputs);
+        var manager = new ManagerRoleMachine(NodeRole.Manager, hasData: true, requestsNewLog: false, outputs);
 
         manager.Advance(DateTimeOffset.UnixEpoch);
         manager.Process(new NodeLifeInput.NodeRejected(), DateTimeOffset.UnixEpoch);

@@ -145,7 +145,7 @@ internal sealed partial class NodeLifeWorld(ulong seed)
         Require((isIn && _role == NodeRole.Manager) == _hasData, "only a manager must have the data of a manager");
     }
 
-    private static NodeLifeMachine Create() => new(followsRole: true, TimeSpan.FromSeconds(60));
+    private static NodeLifeMachine Create() => new(TimeSpan.FromSeconds(60));
 
     // The process ends without a stop, and starts again with the same disk.
     private void Restart()

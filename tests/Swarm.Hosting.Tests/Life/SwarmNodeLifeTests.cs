@@ -93,7 +93,7 @@ public sealed class SwarmNodeLifeTests : IDisposable
     }
 
     [Fact]
-    public async Task Restart_ManagerWithExpiredCertificate_IssuesItselfANewOne_AndWarnsThatItsMemoryIsLost()
+    public async Task Restart_ManagerWithExpiredCertificate_IssuesItselfANewOne()
     {
         var identity = new InMemoryNodeIdentityStore();
         string id;
@@ -108,10 +108,7 @@ public sealed class SwarmNodeLifeTests : IDisposable
         await again.StartAsync(TestContext.Current.CancellationToken);
 
         Assert.Equal(id, again.NodeId);
-        Assert.True(identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow());
-        Assert.Contains(_kit.Lines, l =>
-            l.StartsWith("Warning: this manager stores the cluster state only in memory", StringComparison.Ordinal)
-        );
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => identity.Load(null)!.NotAfter > _kit.Time.GetUtcNow()));
     }
 
     [Fact]

@@ -114,10 +114,8 @@ public sealed class RepairTests : IAsyncDisposable
         Assert.All(await Task.WhenAll(requests), r => Assert.Equal(task.Name, r.Task));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task NextProgram_GoesOnFromWhatIsThere_AndConnectionsLive(bool isEarlierVersion)
+    [Fact]
+public async Task NextProgram_GoesOnFromWhatIsThere_AndConnectionsLive()
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(1)];
         _hosts.Apply();
@@ -128,13 +126,7 @@ public sealed class RepairTests : IAsyncDisposable
 
         // Simulates kill -9: disposal only releases the ports, and the kernel keeps its configuration.
         await host.Networking.DisposeAsync();
-        if (isEarlierVersion)
-        {
-            // Earlier versions named the namespace only after the network.
-            string former = $"/run/netns/{_hosts.Desired(host).Owner}:back",
-                current = $"/run/netns/{_hosts.SandboxOf(host)}";
-            Shell($"touch {former}; mount --bind {current} {former}; umount {current}; rm {current}");
-        }
+        
 
         HostNetworking next = host.Networking = host.Namespace.Run(static () => new HostNetworking());
         NetworkingReport report = next.Apply(_hosts.Desired(host));

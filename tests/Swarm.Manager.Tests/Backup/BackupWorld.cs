@@ -29,7 +29,7 @@ internal sealed class BackupWorld : IAsyncDisposable
     private BackupWorld(BackupOptions? options, ulong? faults, DateTimeOffset? at)
     {
         TimeProvider clock = at is { } time ? new Microsoft.Extensions.Time.Testing.FakeTimeProvider(time) : TimeProvider.System;
-        var mailbox = new ThreadPoolMailbox("store", clock);
+        var mailbox = new ThreadPoolMailboxFactory(clock).Create("store");
         _proposer = faults is { } seed ? new FaultyProposer(mailbox, seed, Faulty) : new LocalProposer(mailbox);
         Writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true, VerifyEntries = true }, _proposer, [], mailbox, seed: 1);
         Service = new BackupService(Writer, TimeProvider.System, "test 1.0", options: options);

@@ -57,18 +57,8 @@ public sealed class CertificateWritesTests
     }
 
     [Fact]
-    public void Join_ManagerToken_MakesAManagerWhereTheyMayJoin() =>
-        Assert.Equal(NodeRole.Manager, Join(_manager.Text, acceptManagers: true).Role);
-
-    [Fact]
-    public void Join_ManagerToken_IsRejectedWhereOneManagerIsAll_AndNamesTheOtherToken()
-    {
-        SwarmException e = Assert.Throws<SwarmException>(() => Join(_manager.Text));
-
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-        Assert.Contains("worker token", e.Message, StringComparison.Ordinal);
-        Assert.Empty(_state.View.All<Node>());
-    }
+    public void Join_ManagerToken_MakesAManager() =>
+        Assert.Equal(NodeRole.Manager, Join(_manager.Text).Role);
 
     [Fact]
     public void Join_AskedAgain_IsTheSameNode()
@@ -167,7 +157,7 @@ public sealed class CertificateWritesTests
         Assert.Equal((Issuance.Issued, "certificate"), (issued.Certificate.Status.State, issued.Certificate.Certificate_.ToStringUtf8()));
     }
 
-    private Node Join(string token, bool acceptManagers = false)
+    private Node Join(string token)
     {
         Node? node = null;
         var request = new IssueNodeCertificateRequest
@@ -176,7 +166,7 @@ public sealed class CertificateWritesTests
             Token = token,
             Availability = NodeSpec.Types.Availability.Drain,
         };
-        _state.Apply(transaction => node = CertificateWrites.Join(transaction, request, acceptManagers));
+        _state.Apply(transaction => node = CertificateWrites.Join(transaction, request));
         return _state.Get<Node>(node!.Id)!;
     }
 

@@ -76,8 +76,7 @@ internal sealed class ManagerOnDisk
             (open ?? Directory.OpenLog)(keys)!,
             connector,
             host,
-            loop.ForkRandom().NextUInt64(),
-            MailboxWorkQueue.CreateAll(host)
+            loop.ForkRandom().NextUInt64()
         );
         var writer = new StoreWriter(new StoreWriterOptions(), consensus.Proposer, [], host.Create("store"), loop.Seed);
         writer.Start();

@@ -49,8 +49,7 @@ public sealed class ManagerWithDiskTests
             _disk,
             network.CreateConnector(RpcTrust.Unverified),
             _host,
-            1,
-            MailboxWorkQueue.CreateAll(_host)
+            1
         );
         var manager = new SwarmManager(
             new SwarmManagerOptions { AdvertiseAddress = "10.0.0.1:4242" },

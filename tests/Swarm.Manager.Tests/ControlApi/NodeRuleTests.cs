@@ -86,28 +86,7 @@ public sealed class NodeRuleTests
         Assert.Equal(NodeRole.Worker, response.Node.Spec.DesiredRole);
     }
 
-    [Fact]
-    public async Task NodeRoleAlone_Accepted()
-    {
-        using ControlHarness harness = await ControlHarness.StartAsync();
-        Node worker = await PutAsync(harness, "w1", NodeRole.Worker);
-        Node manager = await PutAsync(harness, "m1", NodeRole.Manager);
-
-        await UpdateAsync(harness, worker, static s => s.DesiredRole = NodeRole.Worker);
-        await UpdateAsync(harness, manager, static s => s.DesiredRole = NodeRole.Manager);
-    }
-
-    [Fact]
-    public async Task NodeRoleAlone_Rejected()
-    {
-        using ControlHarness harness = await ControlHarness.StartAsync();
-        Node worker = await PutAsync(harness, "w1", NodeRole.Worker);
-        Node manager = await PutAsync(harness, "m1", NodeRole.Manager);
-        await PutAsync(harness, "m2", NodeRole.Manager);
-
-        await ControlRules.NodeRoleAlone.RejectsAsync(() => UpdateAsync(harness, worker, static s => s.DesiredRole = NodeRole.Manager));
-        await ControlRules.NodeRoleAlone.RejectsAsync(() => UpdateAsync(harness, manager, static s => s.DesiredRole = NodeRole.Worker));
-    }
+    
 
     [Fact]
     public async Task NodeRemoveManager_Accepted()
@@ -243,7 +222,7 @@ public sealed class NodeRuleTests
 
     private static async Task<ControlHarness> ThreeManagersAsync(int managers, string reachable, string learner = "")
     {
-        ControlHarness harness = await ControlHarness.StartAsync(new ControlServiceOptions { CanChangeManagers = true });
+        ControlHarness harness = await ControlHarness.StartAsync();
         var members = new List<ManagerMember>();
         foreach (string id in new[] { "m1", "m2", "m3" }.Take(managers))
         {

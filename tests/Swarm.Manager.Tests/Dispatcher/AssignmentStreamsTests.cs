@@ -19,8 +19,8 @@ public sealed class AssignmentStreamsTests
         _outputs.Take();
         _streams.Open(2, "n1", _state.View, _state.Now);
 
-        IReadOnlyList<ReactorOutput> outputs = _outputs.Take();
-        Assert.Equal(1, Assert.IsType<ReactorOutput.CloseStream>(outputs[0]).Stream);
+        IReadOnlyList<MachineOutput> outputs = _outputs.Take();
+        Assert.Equal(1, Assert.IsType<MachineOutput.CloseStream>(outputs[0]).Stream);
         Assert.Equal((2L, MessageType.Complete), Sent(outputs[1]));
     }
 
@@ -61,13 +61,13 @@ public sealed class AssignmentStreamsTests
         _streams.OnStreamClosed(1);
 
         Assert.Null(_streams.NextTimer);
-        _streams.Close("n1", ReactorErrors.MustDisconnect());
+        _streams.Close("n1", LeaderErrors.MustDisconnect());
         Assert.Empty(_outputs.Take());
     }
 
-    private static (long Stream, MessageType Type) Sent(ReactorOutput output)
+    private static (long Stream, MessageType Type) Sent(MachineOutput output)
     {
-        ReactorOutput.Send<AssignmentsMessage> sent = Assert.IsType<ReactorOutput.Send<AssignmentsMessage>>(output);
+        MachineOutput.Send<AssignmentsMessage> sent = Assert.IsType<MachineOutput.Send<AssignmentsMessage>>(output);
         return (sent.Stream, sent.Message.Type);
     }
 

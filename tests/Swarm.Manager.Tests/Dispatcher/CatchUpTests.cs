@@ -42,7 +42,7 @@ public sealed class CatchUpTests
         }
 
         var reads = new ReadCounter();
-        h.Core.OnChanges(new CountingReader(h.State.View, reads), h.State.View.ChangesSince(h.View, h.Core.Kinds), h.Now);
+        h.Machine.OnChanges(new CountingReader(h.State.View, reads), h.State.View.ChangesSince(h.View, h.Machine.Kinds), h.Now);
         h.ExecuteOutputs();
 
         Assert.InRange(reads.Count, Changed, 3 * Changed);

@@ -62,7 +62,7 @@ public sealed class ClosedConnectionsTests
     [Fact]
     public void Closed_AfterAnAnnouncedRestart_HasNotEnded()
     {
-        _h.Core.OnNodeRestart(1, "n1", SessionOf("n1").Message.SessionId, _h.Now);
+        _h.Machine.OnNodeRestart(1, "n1", SessionOf("n1").Message.SessionId, _h.Now);
         Close("n1");
 
         Advance(10);
@@ -128,11 +128,11 @@ public sealed class ClosedConnectionsTests
     public void ManagerIsPaused_AndThenFindsAClosedConnection_NodeHasNotEnded(bool isHeartbeatReceived)
     {
         string session = SessionOf("n1").Message.SessionId;
-        _h.Core.OnHeartbeat("n1", session, _h.Now);
+        _h.Machine.OnHeartbeat("n1", session, _h.Now);
         _h.State.Now += TimeSpan.FromSeconds(10);
         if (isHeartbeatReceived)
         {
-            _h.Core.OnHeartbeat("n1", session, _h.Now);
+            _h.Machine.OnHeartbeat("n1", session, _h.Now);
         }
 
         Close("n1");
@@ -148,8 +148,8 @@ public sealed class ClosedConnectionsTests
         _h.Lead();
         _h.Register("manager");
 
-        _h.Core.OnFormerLeaderEnded("n1", _h.Now);
-        _h.Core.OnFormerLeaderEnded("manager", _h.Now);
+        _h.Machine.OnFormerLeaderEnded("n1", _h.Now);
+        _h.Machine.OnFormerLeaderEnded("manager", _h.Now);
         Advance(1);
         Assert.Equal(["n1"], Ended);
         Advance(10);
@@ -178,7 +178,7 @@ public sealed class ClosedConnectionsTests
     {
         foreach (string node in nodes)
         {
-            _h.Core.OnStreamClosed(SessionOf(node).Stream, _h.Now);
+            _h.Machine.OnStreamClosed(SessionOf(node).Stream, _h.Now);
             _h.ExecuteOutputs();
         }
     }

@@ -63,7 +63,7 @@ public sealed class DispatcherAssignmentTests
         long[] streams = [.. nodes.Select(node => h.OpenAssignments(node, h.Register(node)))];
         Assert.InRange(h.Assignments.Count, 20, 21);
 
-        h.Core.OnStreamClosed(streams[^1], h.Now);
+        h.Machine.OnStreamClosed(streams[^1], h.Now);
         for (int round = 0; round < 20; round++)
         {
             Array.ForEach(nodes, node => h.State.Put(TestObjects.Task($"{node}-{round}", node)));
@@ -276,7 +276,7 @@ public sealed class DispatcherAssignmentTests
             _h.State.Put(task.WithSlot((ulong)i));
             _h.Commit();
             _h.Advance(TimeSpan.FromSeconds(1));
-            _h.Core.OnHeartbeat("n1", session, _h.Now);
+            _h.Machine.OnHeartbeat("n1", session, _h.Now);
         }
 
         Assert.Single(Messages);
@@ -331,7 +331,7 @@ public sealed class DispatcherAssignmentTests
                     h.CatchUp();
                     break;
                 case 2 when random.Next(4) == 0:
-                    h.Core.OnStreamClosed(stream, h.Now);
+                    h.Machine.OnStreamClosed(stream, h.Now);
                     read = h.Assignments.Count;
                     stream = h.OpenAssignments("n1", session);
                     break;

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager.Tests.Dispatching;
 
 /// <summary>
-/// Runs a dispatcher core with a <see cref="TestState"/>. It commits the writes of the core, and records its messages and closed streams.
+/// Runs a dispatcher machine with a <see cref="TestState"/>. It commits the writes of the machine, and records its messages and closed streams.
 /// </summary>
 internal sealed class DispatcherHarness
 {
@@ -18,13 +18,13 @@ internal sealed class DispatcherHarness
     public DispatcherHarness(DispatcherOptions? options = null)
     {
         var ids = new SeededIdGenerator(new SeededRandom(8));
-        Core = new DispatcherCore(options ?? new DispatcherOptions(), "manager", new SeededRandom(7), ids);
+        Machine = new DispatcherMachine(options ?? new DispatcherOptions(), "manager", new SeededRandom(7), ids);
         State.Put(TestObjects.Cluster());
     }
 
     public TestState State { get; } = new();
 
-    public DispatcherCore Core { get; }
+    public DispatcherMachine Machine { get; }
 
     public DateTimeOffset Now
     {
@@ -32,7 +32,7 @@ internal sealed class DispatcherHarness
         private set => State.Now = value;
     }
 
-    /// <summary>Commits writes of the core immediately. Set it to false to delay them.</summary>
+    /// <summary>Commits writes of the machine immediately. Set it to false to delay them.</summary>
     public bool AutoCommit { get; set; } = true;
 
     /// <summary>Reads messages from streams immediately.</summary>
@@ -42,7 +42,7 @@ internal sealed class DispatcherHarness
 
     public List<(long Stream, AssignmentsMessage Message, IStoreReader View)> Assignments { get; } = [];
 
-    /// <summary>The state that the core has received.</summary>
+    /// <summary>The state that the machine has received.</summary>
     public StoreView View { get; private set; } = StoreView.Empty;
 
     public List<(long Stream, SwarmErrorCode Code, string Reason)> Closed { get; } = [];
@@ -55,7 +55,7 @@ internal sealed class DispatcherHarness
     public List<DispatcherOutput.RequestSecret> SecretRequests { get; } = [];
 
     /// <summary>The outputs and messages for other managers.</summary>
-    public List<ReactorOutput> ToManagers { get; } = [];
+    public List<MachineOutput> ToManagers { get; } = [];
 
     public int PostsHeld => _posts.Count;
 
@@ -63,14 +63,14 @@ internal sealed class DispatcherHarness
     {
         State.TakeChanges();
         View = State.View;
-        Core.StartLeading(View, Now);
+        Machine.StartLeading(View, Now);
         ExecuteOutputs();
     }
 
     public long OpenSession(string node, string session = "", NodeDescription? description = null, string addr = "10.0.0.9")
     {
         long stream = ++_lastStream;
-        Core.OpenSession(stream, node, session, description, addr, Now);
+        Machine.OpenSession(stream, node, session, description, addr, Now);
         ExecuteOutputs();
         return stream;
     }
@@ -78,7 +78,7 @@ internal sealed class DispatcherHarness
     public long OpenAssignments(string node, string session)
     {
         long stream = ++_lastStream;
-        Core.OpenAssignments(stream, node, session, Now);
+        Machine.OpenAssignments(stream, node, session, Now);
         ExecuteOutputs();
         return stream;
     }
@@ -92,7 +92,7 @@ internal sealed class DispatcherHarness
 
     public SwarmException? Report(long request, string node, string session, params (string Task, ClusterTaskStatus Status)[] statuses)
     {
-        Core.OnStatuses(
+        Machine.OnStatuses(
             request,
             node,
             session,
@@ -106,25 +106,25 @@ internal sealed class DispatcherHarness
     /// <summary>Responds to a request to a secret driver.</summary>
     public void Provide(DispatcherOutput.RequestSecret request, string data, string? error = null)
     {
-        Core.OnSecret(request.Request, ByteString.CopyFromUtf8(data), error, Now);
+        Machine.OnSecret(request.Request, ByteString.CopyFromUtf8(data), error, Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the changes of the state to the core.</summary>
+    /// <summary>Sends the changes of the state to the machine.</summary>
     public void Commit()
     {
         View = State.View;
-        Core.OnChanges(View, State.TakeChanges(), Now);
+        Machine.OnChanges(View, State.TakeChanges(), Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the difference from the last known state to the core, as a reactor does after it lost changes.</summary>
+    /// <summary>Sends the difference from the last known state to the machine, as a runner does after it lost changes.</summary>
     public void CatchUp()
     {
         StoreView known = View;
         State.TakeChanges();
         View = State.View;
-        Core.OnChanges(View, View.ChangesSince(known, Core.Kinds), Now);
+        Machine.OnChanges(View, View.ChangesSince(known, Machine.Kinds), Now);
         ExecuteOutputs();
     }
 
@@ -132,10 +132,10 @@ internal sealed class DispatcherHarness
     public void Advance(TimeSpan time)
     {
         DateTimeOffset until = Now + time;
-        while (Core.NextTimer is { } next && next <= until)
+        while (Machine.NextTimer is { } next && next <= until)
         {
             Now = next > Now ? next : Now;
-            Core.OnTimer(Now);
+            Machine.OnTimer(Now);
             ExecuteOutputs();
         }
 
@@ -151,7 +151,7 @@ internal sealed class DispatcherHarness
 
     public void Drain(long stream)
     {
-        Core.OnDrained(stream, Now);
+        Machine.OnDrained(stream, Now);
         ExecuteOutputs();
     }
 
@@ -162,18 +162,18 @@ internal sealed class DispatcherHarness
         {
             State.Apply(post.Command.Apply);
             View = State.View;
-            Core.OnChanges(View, State.TakeChanges(), Now);
+            Machine.OnChanges(View, State.TakeChanges(), Now);
         }
 
-        Core.OnPosted(post.Id, error, Now);
+        Machine.OnPosted(post.Id, error, Now);
         ExecuteOutputs();
     }
 
     public void ExecuteOutputs()
     {
-        for (IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take(); outputs.Count > 0; outputs = Core.Outputs.Take())
+        for (IReadOnlyList<MachineOutput> outputs = Machine.Outputs.Take(); outputs.Count > 0; outputs = Machine.Outputs.Take())
         {
-            foreach (ReactorOutput output in outputs)
+            foreach (MachineOutput output in outputs)
             {
                 CarryOut(output);
             }
@@ -185,29 +185,29 @@ internal sealed class DispatcherHarness
         }
     }
 
-    private void CarryOut(ReactorOutput output)
+    private void CarryOut(MachineOutput output)
     {
         switch (output)
         {
-            case ReactorOutput.Send<SessionMessage> send:
+            case MachineOutput.Send<SessionMessage> send:
                 Sessions.Add((send.Stream, send.Message));
                 if (AutoDrain)
                 {
-                    Core.OnDrained(send.Stream, Now);
+                    Machine.OnDrained(send.Stream, Now);
                 }
 
                 break;
-            case ReactorOutput.Send<AssignmentsMessage> send:
+            case MachineOutput.Send<AssignmentsMessage> send:
                 Assignments.Add((send.Stream, send.Message, View));
                 if (AutoDrain)
                 {
-                    Core.OnDrained(send.Stream, Now);
+                    Machine.OnDrained(send.Stream, Now);
                 }
 
                 break;
-            case ReactorOutput.CloseStream close:
+            case MachineOutput.CloseStream close:
                 Closed.Add((close.Stream, close.Reason!.Code, close.Reason.Message));
-                Core.OnStreamClosed(close.Stream, Now);
+                Machine.OnStreamClosed(close.Stream, Now);
                 break;
             case DispatcherOutput.Post post:
                 Posted.Add(post.Command);
@@ -217,12 +217,12 @@ internal sealed class DispatcherHarness
                 SecretRequests.Add(request);
                 break;
             case DispatcherOutput.ExpectLeader:
-                Core.ExpectLeader(Now);
+                Machine.ExpectLeader(Now);
                 break;
-            case DispatcherOutput.Report or DispatcherOutput.CloseLink or DispatcherOutput.CheckManager or ReactorOutput.Send:
+            case DispatcherOutput.Report or DispatcherOutput.CloseLink or DispatcherOutput.CheckManager or MachineOutput.Send:
                 ToManagers.Add(output);
                 break;
-            case ReactorOutput.Respond answer:
+            case MachineOutput.Respond answer:
                 Responses.Add(answer.Request, answer.Error);
                 break;
         }

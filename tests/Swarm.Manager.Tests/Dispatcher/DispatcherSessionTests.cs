@@ -18,7 +18,7 @@ public sealed class DispatcherSessionTests
     [Fact]
     public void OpenSession_KnownNode_SendsNodeManagersAndRootThenWritesReady()
     {
-        _h.Core.SetManagers([
+        _h.Machine.SetManagers([
             new WeightedPeer
             {
                 Peer = new Peer { NodeId = "m1", Addr = "10.0.0.1:4242" },
@@ -43,9 +43,9 @@ public sealed class DispatcherSessionTests
     public void SetManagers_WithoutALeader_AMissingManagerStaysMissing()
     {
         _h.Lead();
-        _h.Core.SetManagers([CreatePeer(ManagerStatusList.MissingWeight)], isFromLeader: true);
+        _h.Machine.SetManagers([CreatePeer(ManagerStatusList.MissingWeight)], isFromLeader: true);
 
-        _h.Core.SetManagers([CreatePeer(10)]);
+        _h.Machine.SetManagers([CreatePeer(10)]);
 
         _h.OpenSession("n1");
         Assert.Equal(ManagerStatusList.MissingWeight, Assert.Single(_h.Sessions[0].Message.Managers).Weight);
@@ -189,7 +189,7 @@ public sealed class DispatcherSessionTests
     {
         _h.Lead();
 
-        SwarmException e = Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", "x", _h.Now));
+        SwarmException e = Assert.Throws<SwarmException>(() => _h.Machine.OnHeartbeat("n1", "x", _h.Now));
 
         Assert.Equal((SwarmErrorCode.NotFound, "node not registered"), (e.Code, e.Message));
     }
@@ -200,7 +200,7 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         _h.Register("n1");
 
-        SwarmException e = Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", "x", _h.Now));
+        SwarmException e = Assert.Throws<SwarmException>(() => _h.Machine.OnHeartbeat("n1", "x", _h.Now));
 
         Assert.Equal((SwarmErrorCode.InvalidArgument, "session invalid"), (e.Code, e.Message));
     }
@@ -214,7 +214,7 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         string session = _h.Register("n1");
 
-        var periods = Enumerable.Range(0, 200).Select(_ => _h.Core.OnHeartbeat("n1", session, _h.Now)).ToList();
+        var periods = Enumerable.Range(0, 200).Select(_ => _h.Machine.OnHeartbeat("n1", session, _h.Now)).ToList();
 
         Assert.All(periods, period => Assert.InRange(period.TotalSeconds, 9, 11));
         Assert.True(periods.Max() - periods.Min() > TimeSpan.FromSeconds(1));
@@ -229,7 +229,7 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         string session = _h.Register("n1");
 
-        Assert.InRange(_h.Core.OnHeartbeat("n1", session, _h.Now).TotalHours, 21.6, 26.4);
+        Assert.InRange(_h.Machine.OnHeartbeat("n1", session, _h.Now).TotalHours, 21.6, 26.4);
     }
 
     [Fact]
@@ -246,7 +246,7 @@ public sealed class DispatcherSessionTests
         NodeStatus status = _h.State.Get<Node>("n1")!.Status;
         Assert.Equal((State.Down, "heartbeat failure"), (status.State, status.Message));
         Assert.Contains(_h.Closed, closed => closed.Stream == assignments && closed.Reason == "node must disconnect");
-        Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", session, _h.Now));
+        Assert.Throws<SwarmException>(() => _h.Machine.OnHeartbeat("n1", session, _h.Now));
     }
 
     [Fact]
@@ -257,7 +257,7 @@ public sealed class DispatcherSessionTests
 
         for (int i = 0; i < 100; i++)
         {
-            _h.Advance(_h.Core.OnHeartbeat("n1", session, _h.Now) * 2);
+            _h.Advance(_h.Machine.OnHeartbeat("n1", session, _h.Now) * 2);
         }
 
         Assert.Equal(State.Ready, _h.State.Get<Node>("n1")!.Status.State);
@@ -270,10 +270,10 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         string session = _h.Register("n1");
 
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
+        _h.Machine.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal(State.Disconnected, _h.State.Get<Node>("n1")!.Status.State);
-        _h.Core.OnHeartbeat("n1", session, _h.Now + TimeSpan.FromSeconds(10));
+        _h.Machine.OnHeartbeat("n1", session, _h.Now + TimeSpan.FromSeconds(10));
         _h.Advance(Grace);
 
         Assert.Equal(State.Down, _h.State.Get<Node>("n1")!.Status.State);
@@ -284,7 +284,7 @@ public sealed class DispatcherSessionTests
     {
         _h.Lead();
         string session = _h.Register("n1");
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
+        _h.Machine.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
 
         _h.OpenSession("n1", session);
@@ -329,12 +329,12 @@ public sealed class DispatcherSessionTests
         string session = _h.Register("n1");
         _h.OpenAssignments("n1", session);
 
-        _h.Core.StopLeading();
+        _h.Machine.StopLeading();
         _h.ExecuteOutputs();
 
         Assert.Equal(2, _h.Closed.Count(closed => closed.Code == SwarmErrorCode.NotLeader));
-        Assert.Null(_h.Core.NextTimer);
-        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => _h.Core.OnHeartbeat("n1", session, _h.Now)).Code);
+        Assert.Null(_h.Machine.NextTimer);
+        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => _h.Machine.OnHeartbeat("n1", session, _h.Now)).Code);
     }
 
     [Fact]
@@ -410,7 +410,7 @@ public sealed class DispatcherSessionTests
         for (int i = 0; i < 60; i++)
         {
             _h.CommitPost(new SwarmException(SwarmErrorCode.ResourceExhausted, "queue full"));
-            _h.Core.OnHeartbeat("n1", session, _h.Now);
+            _h.Machine.OnHeartbeat("n1", session, _h.Now);
             _h.Advance(TimeSpan.FromSeconds(1));
         }
 
@@ -445,7 +445,7 @@ public sealed class DispatcherSessionTests
         _h.Posted.Clear();
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" });
         long second = _h.OpenSession("n2", description: new NodeDescription { Hostname = "two" });
-        _h.Core.OnStreamClosed(second, _h.Now);
+        _h.Machine.OnStreamClosed(second, _h.Now);
         _h.ExecuteOutputs();
 
         Assert.Equal(1, _h.PostsHeld);

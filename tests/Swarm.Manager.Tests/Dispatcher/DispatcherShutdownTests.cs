@@ -37,7 +37,7 @@ public sealed class DispatcherShutdownTests
         (long stream, string session) = Lead();
         Announce(session);
 
-        _h.Core.OnStreamClosed(stream, _h.Now);
+        _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal((State.Down, NodeShutdown.Message), (Stored.Status.State, Stored.Status.Message));
         _h.Advance(TimeSpan.FromMinutes(1));
@@ -49,7 +49,7 @@ public sealed class DispatcherShutdownTests
     {
         (long stream, string session) = Lead();
         Announce(session);
-        _h.Core.OnStreamClosed(stream, _h.Now);
+        _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
 
         _h.OpenSession("n1", session);
@@ -62,12 +62,12 @@ public sealed class DispatcherShutdownTests
     {
         (long stream, string session) = Lead();
         Announce(session);
-        _h.Core.OnStreamClosed(stream, _h.Now);
+        _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
 
         long second = _h.OpenSession("n1");
         Assert.Equal((State.Ready, ""), (Stored.Status.State, Stored.Status.Message));
-        _h.Core.OnStreamClosed(second, _h.Now);
+        _h.Machine.OnStreamClosed(second, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal(State.Disconnected, Stored.Status.State);
         Assert.False(Stored.IsLeaving());
@@ -86,10 +86,10 @@ public sealed class DispatcherShutdownTests
     public void Shutdown_WrongSession_IsRejected()
     {
         Lead();
-        Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message);
+        Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Machine.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message);
         Assert.Equal(
             SwarmErrorCode.NotFound,
-            Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code
+            Assert.Throws<SwarmException>(() => _h.Machine.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code
         );
         Assert.Equal(State.Ready, Stored.Status.State);
     }
@@ -106,7 +106,7 @@ public sealed class DispatcherShutdownTests
         switch (by)
         {
             case "leadership":
-                _h.Core.StopLeading();
+                _h.Machine.StopLeading();
                 _h.ExecuteOutputs();
                 break;
             case "session":
@@ -133,8 +133,8 @@ public sealed class DispatcherShutdownTests
         _h.CommitPost();
         Assert.Null(_h.Responses[Call]);
 
-        _h.Core.OnHeartbeat("n1", session, _h.Now);
-        _h.Core.OnStreamClosed(stream, _h.Now);
+        _h.Machine.OnHeartbeat("n1", session, _h.Now);
+        _h.Machine.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
         _h.Advance(TimeSpan.FromSeconds(59));
         Assert.Equal((State.Disconnected, NodeShutdown.RestartMessage), (Stored.Status.State, Stored.Status.Message));
@@ -184,13 +184,13 @@ public sealed class DispatcherShutdownTests
 
     private void Announce(string session)
     {
-        _h.Core.OnNodeShutdown(Call, "n1", session, _h.Now);
+        _h.Machine.OnNodeShutdown(Call, "n1", session, _h.Now);
         _h.ExecuteOutputs();
     }
 
     private void AnnounceRestart(string session)
     {
-        _h.Core.OnNodeRestart(Call, "n1", session, _h.Now);
+        _h.Machine.OnNodeRestart(Call, "n1", session, _h.Now);
         _h.ExecuteOutputs();
     }
 }

@@ -14,13 +14,13 @@ public sealed class DispatcherStatisticsTests
         _h.Lead();
         _h.OpenSession("lost");
         string session = _h.Register("stopped");
-        Assert.Equal((2, 0), (_h.Core.ConnectedNodes, _h.Core.LostNodes));
+        Assert.Equal((2, 0), (_h.Machine.ConnectedNodes, _h.Machine.LostNodes));
 
-        _h.Core.OnNodeShutdown(1, "stopped", session, _h.Now);
+        _h.Machine.OnNodeShutdown(1, "stopped", session, _h.Now);
         _h.ExecuteOutputs();
         _h.Advance(TimeSpan.FromMinutes(1));
 
-        Assert.Equal((0, 1), (_h.Core.ConnectedNodes, _h.Core.LostNodes));
+        Assert.Equal((0, 1), (_h.Machine.ConnectedNodes, _h.Machine.LostNodes));
     }
 
     [Fact]
@@ -30,8 +30,8 @@ public sealed class DispatcherStatisticsTests
         _h.Lead();
         _h.OpenSession("n1");
 
-        _h.Core.StopLeading();
+        _h.Machine.StopLeading();
 
-        Assert.Equal(0, _h.Core.ConnectedNodes);
+        Assert.Equal(0, _h.Machine.ConnectedNodes);
     }
 }

@@ -224,7 +224,7 @@ public sealed class DispatcherStatusTests
         _h.Report(1, "n1", session, ("t1", Status(TaskState.Running)));
         _h.Report(2, "n1", session, ("t2", Status(TaskState.Running)));
 
-        _h.Core.StopLeading();
+        _h.Machine.StopLeading();
         _h.ExecuteOutputs();
         _h.CommitPost(new SwarmException(SwarmErrorCode.NotLeader, "late"));
 

@@ -61,34 +61,16 @@ public sealed class LeaderLinkTests
         Assert.Equal(NodeStatus.Types.State.Ready, leader.Writer.Committed.Get<Node>("node4")!.Status.State);
     }
 
-    // The dispatcher uses only the routes and the reads.
-    private sealed class Group(ReplicatedStores.Member member) : IManagerGroup
-    {
-        public ILeaderRoutes Leaders => member.Forwarding;
+    private sealed class Group(ReplicatedStores.Member member) : IOtherManagers
+{
+public ILeaderRoutes Leaders => member.Forwarding;
 
-        public bool CanChange => true;
+public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => member.Proposer.ReadAsync(cancellationToken);
 
-        public IManagerMembership Membership => member.Group;
+public Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
 
-        public IReadOnlyList<string> Features => [];
+public Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
 
-        public bool HasLeader => member.Forwarding.HasLeader;
-
-        public DateTimeOffset? NoLeaderSince => member.Forwarding.NoLeaderSince;
-
-        public bool IsWorking => true;
-
-        public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => member.Proposer.ReadAsync(cancellationToken);
-
-        public void OnFailure(Action action) => throw new NotSupportedException();
-
-        public void OnStarted() => throw new NotSupportedException();
-
-        public Task WaitForVoteAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
-
-        public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) => throw new NotSupportedException();
-
-        public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
-            localServices;
-    }
+public Task<bool> HasLostQuorumAsync() => Task.FromResult(false);
+}
 }

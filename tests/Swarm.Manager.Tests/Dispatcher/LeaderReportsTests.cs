@@ -16,7 +16,7 @@ public sealed class LeaderReportsTests
 
     public LeaderReportsTests()
     {
-        _h.Core.CanFollow = true;
+        _h.Machine.CanFollow = true;
         for (int i = 0; i < 100; i++)
         {
             _h.State.Put(TestObjects.Node($"n{i}", State.Ready));
@@ -37,7 +37,7 @@ public sealed class LeaderReportsTests
         Respond();
         for (int second = 0; second < 60; second++)
         {
-            Assert.All(sessions, (session, i) => _h.Core.OnHeartbeat($"n{i}", session, _h.Now));
+            Assert.All(sessions, (session, i) => _h.Machine.OnHeartbeat($"n{i}", session, _h.Now));
             Wait(1);
         }
 
@@ -60,9 +60,9 @@ public sealed class LeaderReportsTests
     public void NewLeader_ReceivesTheConnectedSessionsAgain_AndNoStreamCloses()
     {
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" });
-        _h.Core.OnHeartbeat("n1", _h.Sessions[0].Message.SessionId, _h.Now);
-        _h.Core.OnStreamClosed(_h.OpenSession("n2"), _h.Now);
-        _h.Core.OnLinkClosed();
+        _h.Machine.OnHeartbeat("n1", _h.Sessions[0].Message.SessionId, _h.Now);
+        _h.Machine.OnStreamClosed(_h.OpenSession("n2"), _h.Now);
+        _h.Machine.OnLinkClosed();
         _h.Advance(TimeSpan.FromSeconds(3));
 
         OpenLink();
@@ -78,7 +78,7 @@ public sealed class LeaderReportsTests
     {
         _h.Register("n1");
         Wait(3);
-        _h.Core.OnLinkClosed();
+        _h.Machine.OnLinkClosed();
 
         OpenLink();
 
@@ -89,7 +89,7 @@ public sealed class LeaderReportsTests
     [Fact]
     public void Session_WhileTheStateMayBeBehind_IsReportedBeforeItsFirstMessage()
     {
-        _h.Core.OpenSession(5, "n1", "", null, "10.0.0.9", _h.Now, mayBeBehind: true);
+        _h.Machine.OpenSession(5, "n1", "", null, "10.0.0.9", _h.Now, mayBeBehind: true);
         _h.State.Put(_h.State.Get<Node>("n1")!.WithRole(NodeRole.Manager));
         _h.Commit();
         Assert.Equal("n1", Assert.Single(Reports[^1].Changes).NodeId);
@@ -105,7 +105,7 @@ public sealed class LeaderReportsTests
     {
         _h.Register("n1");
         _h.Lead();
-        _h.Core.StopLeading();
+        _h.Machine.StopLeading();
         _h.ExecuteOutputs();
 
         _h.Advance(TimeSpan.FromSeconds(4.9));
@@ -149,18 +149,18 @@ public sealed class LeaderReportsTests
         OpenLink();
         Respond(leaderIndex: 60, ownIndex: 49);
         _h.OpenSession("n2");
-        Assert.Equal((2, 0), (_h.Closed.Count, _h.Core.ConnectedNodes));
+        Assert.Equal((2, 0), (_h.Closed.Count, _h.Machine.ConnectedNodes));
 
         Wait(1, leaderIndex: 60, ownIndex: 50);
         _h.OpenSession("n2");
 
-        Assert.Equal(1, _h.Core.ConnectedNodes);
+        Assert.Equal(1, _h.Machine.ConnectedNodes);
     }
 
     [Fact]
     public void Announcement_IsConfirmedWhenThisManagerSeesTheStoredStatus()
     {
-        _h.Core.OnNodeShutdown(7, "n1", _h.Register("n1"), _h.Now);
+        _h.Machine.OnNodeShutdown(7, "n1", _h.Register("n1"), _h.Now);
         Respond();
         Respond();
         Assert.Empty(_h.Responses);
@@ -177,7 +177,7 @@ public sealed class LeaderReportsTests
     {
         string session = _h.Register("n1");
         Respond();
-        _h.Core.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
+        _h.Machine.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
         _h.State.Put(_h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = NodeShutdown.Message }));
         _h.Commit();
 
@@ -193,7 +193,7 @@ public sealed class LeaderReportsTests
     {
         _h.Register("n1");
 
-        _h.Core.OnLinkRejected();
+        _h.Machine.OnLinkRejected();
         _h.ExecuteOutputs();
 
         Assert.Equal(SwarmErrorCode.Aborted, Assert.Single(_h.Closed).Code);
@@ -214,13 +214,13 @@ public sealed class LeaderReportsTests
 
     private void OpenLink()
     {
-        _h.Core.OnLinkOpened(_h.Now);
+        _h.Machine.OnLinkOpened(_h.Now);
         _h.ExecuteOutputs();
     }
 
     private void Respond(ulong leaderIndex = 0, ulong ownIndex = 0)
     {
-        _h.Core.OnLinkResponse(new ServedNodeChangesResponse { Index = leaderIndex }, ownIndex, _h.Now);
+        _h.Machine.OnLinkResponse(new ServedNodeChangesResponse { Index = leaderIndex }, ownIndex, _h.Now);
         _h.ExecuteOutputs();
     }
 

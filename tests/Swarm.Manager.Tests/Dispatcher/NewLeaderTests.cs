@@ -83,12 +83,12 @@ public sealed class NewLeaderTests
         _h.OpenSession("n1", session);
         if (announces)
         {
-            _h.Core.OnNodeShutdown(7, "n1", session, _h.Now);
+            _h.Machine.OnNodeShutdown(7, "n1", session, _h.Now);
         }
 
         for (int i = 0; i < 3; i++)
         {
-            _h.Core.OnHeartbeat("n1", session, _h.Now);
+            _h.Machine.OnHeartbeat("n1", session, _h.Now);
             _h.ExecuteOutputs();
             _h.Advance(TimeSpan.FromSeconds(5));
         }

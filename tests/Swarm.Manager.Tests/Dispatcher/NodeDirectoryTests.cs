@@ -20,8 +20,8 @@ public sealed class NodeDirectoryTests
     {
         _h.State.Put(TestObjects.Node("n1", State.Ready));
         _h.Lead();
-        _h.Core.OpenLink(First, "first", _h.Now);
-        _h.Core.OpenLink(Second, "second", _h.Now);
+        _h.Machine.OpenLink(First, "first", _h.Now);
+        _h.Machine.OpenLink(Second, "second", _h.Now);
         Report(First, Connected());
     }
 
@@ -35,7 +35,7 @@ public sealed class NodeDirectoryTests
 
         Report(First, Silent());
 
-        Assert.Equal((State.Down, 1L), (Stored, _h.Core.LostNodes));
+        Assert.Equal((State.Down, 1L), (Stored, _h.Machine.LostNodes));
     }
 
     [Fact]
@@ -107,12 +107,12 @@ public sealed class NodeDirectoryTests
             }
         );
 
-        _h.Core.OnStreamClosed(First, _h.Now);
+        _h.Machine.OnStreamClosed(First, _h.Now);
         Wait(5, Second);
         Assert.Equal(state, Stored);
         Wait(60, Second);
 
-        Assert.Equal((State.Down, NodeShutdown.Message, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Core.LostNodes));
+        Assert.Equal((State.Down, NodeShutdown.Message, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Machine.LostNodes));
     }
 
     [Fact]
@@ -130,9 +130,9 @@ public sealed class NodeDirectoryTests
     public void LinkEnds_AndTheFollowerReturns_WritesNothing()
     {
         ulong index = _h.State.View.Index;
-        _h.Core.OnStreamClosed(First, _h.Now);
+        _h.Machine.OnStreamClosed(First, _h.Now);
         Wait(4, Second);
-        _h.Core.OpenLink(1003, "first", _h.Now);
+        _h.Machine.OpenLink(1003, "first", _h.Now);
         Report(1003, Connected());
 
         Wait(60, 1003);
@@ -143,11 +143,11 @@ public sealed class NodeDirectoryTests
     [Fact]
     public void LinkEnds_AndTheFollowerHasEnded_ItsNodesAreDisconnected()
     {
-        _h.Core.OnStreamClosed(First, _h.Now);
+        _h.Machine.OnStreamClosed(First, _h.Now);
         _h.ExecuteOutputs();
         DispatcherOutput.CheckManager check = Assert.Single(_h.ToManagers.OfType<DispatcherOutput.CheckManager>());
 
-        _h.Core.OnManagerEnded(check.NodeIds, _h.Now);
+        _h.Machine.OnManagerEnded(check.NodeIds, _h.Now);
         _h.ExecuteOutputs();
 
         Assert.Equal(("first", State.Disconnected), (check.ManagerId, Stored));
@@ -171,9 +171,9 @@ public sealed class NodeDirectoryTests
 
     private ServedNodeChangesResponse Report(long link, params ServedNodeChange[] changes)
     {
-        _h.Core.OnReport(link, new ServedNodeChanges { Changes = { changes } }, _h.View.Index, _h.Now);
+        _h.Machine.OnReport(link, new ServedNodeChanges { Changes = { changes } }, _h.View.Index, _h.Now);
         _h.ExecuteOutputs();
-        return _h.ToManagers.OfType<ReactorOutput.Send<ServedNodeChangesResponse>>().Last().Message;
+        return _h.ToManagers.OfType<MachineOutput.Send<ServedNodeChangesResponse>>().Last().Message;
     }
 
     private void Wait(int seconds, long reportingLink)

@@ -169,7 +169,7 @@ public sealed class NodeLivenessTests
         }
     }
 
-    private static string TaskIds(ReactorOutput output) =>
+    private static string TaskIds(MachineOutput output) =>
         string.Join(' ', Assert.IsType<DispatcherCommand.OrphanTasks>(Assert.IsType<DispatcherOutput.Post>(output).Command).TaskIds);
 
     private IReadOnlyList<string> Silent(double periods) => _heartbeats.OnTimer(_state.Now + (periods * Period));

@@ -101,11 +101,11 @@ public sealed class NodeSessionsTests
                 _sessions.Remove("n1");
                 break;
             default:
-                _sessions.Clear(ReactorErrors.NotLeader());
+                _sessions.Clear(LeaderErrors.NotLeader());
                 break;
         }
 
-        ReactorOutput.Respond response = Assert.Single(_outputs.Take().OfType<ReactorOutput.Respond>());
+        MachineOutput.Respond response = Assert.Single(_outputs.Take().OfType<MachineOutput.Respond>());
         Assert.Equal((77L, expected), (response.Request, response.Error!.Code));
     }
 
@@ -116,11 +116,11 @@ public sealed class NodeSessionsTests
         return session;
     }
 
-    private SessionMessage Sent() => Assert.IsType<ReactorOutput.Send<SessionMessage>>(Assert.Single(_outputs.Take())).Message;
+    private SessionMessage Sent() => Assert.IsType<MachineOutput.Send<SessionMessage>>(Assert.Single(_outputs.Take())).Message;
 
     private (long Stream, string Reason) Closed()
     {
-        ReactorOutput.CloseStream closed = Assert.IsType<ReactorOutput.CloseStream>(Assert.Single(_outputs.Take()));
+        MachineOutput.CloseStream closed = Assert.IsType<MachineOutput.CloseStream>(Assert.Single(_outputs.Take()));
         return (closed.Stream, closed.Reason!.Message);
     }
 }

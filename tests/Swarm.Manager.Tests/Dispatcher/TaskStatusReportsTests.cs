@@ -29,7 +29,7 @@ public sealed class TaskStatusReportsTests
         DispatcherOutput.Post post = Assert.Single(Posts());
         Assert.Equal("t1", TaskIds(post));
         _reports.OnPosted(post.Id, null, _state.Now);
-        Assert.Equal(new ReactorOutput.Respond(1, null), Assert.Single(_outputs.Take()));
+        Assert.Equal(new MachineOutput.Respond(1, null), Assert.Single(_outputs.Take()));
     }
 
     [Fact]
@@ -61,7 +61,7 @@ public sealed class TaskStatusReportsTests
         Assert.Empty(_outputs.Take());
         _reports.OnPosted(posts[1].Id, null, _state.Now);
 
-        ReactorOutput.Respond response = Assert.IsType<ReactorOutput.Respond>(Assert.Single(_outputs.Take()));
+        MachineOutput.Respond response = Assert.IsType<MachineOutput.Respond>(Assert.Single(_outputs.Take()));
         Assert.Equal((1L, SwarmErrorCode.OutcomeUnknown), (response.Request, response.Error!.Code));
     }
 
@@ -96,7 +96,7 @@ public sealed class TaskStatusReportsTests
         AssertRoomFor(512 + 2);
         _reports.OnPosted(Posts()[0].Id, null, _state.Now);
         AssertRoomFor(1);
-        _reports.Clear(ReactorErrors.NotLeader());
+        _reports.Clear(LeaderErrors.NotLeader());
         AssertRoomFor(512 + 2);
     }
 
@@ -107,10 +107,10 @@ public sealed class TaskStatusReportsTests
         Add(2, "t2");
         DispatcherOutput.Post post = Assert.Single(Posts());
 
-        _reports.Clear(ReactorErrors.NotLeader());
+        _reports.Clear(LeaderErrors.NotLeader());
         _reports.OnPosted(post.Id, null, _state.Now);
 
-        Assert.Equal([1L, 2L], _outputs.Take().Cast<ReactorOutput.Respond>().Select(response => response.Request));
+        Assert.Equal([1L, 2L], _outputs.Take().Cast<MachineOutput.Respond>().Select(response => response.Request));
         Assert.Null(_reports.NextTimer);
     }
 

@@ -17,7 +17,7 @@ public sealed class GossipPortWaitsTests
         _dispatcher.State.Put(TestObjects.Cluster().WithNetworkBootstrapKeys([new EncryptionKey { Subsystem = "networking:gossip" }]));
         _dispatcher.State.Put(TestObjects.Node("n1"));
         _dispatcher.Lead();
-        _dispatcher.Core.SetManagers([
+        _dispatcher.Machine.SetManagers([
             new WeightedPeer
             {
                 Peer = new Api.Peer { NodeId = "manager", Addr = OfManager + ":4242" },

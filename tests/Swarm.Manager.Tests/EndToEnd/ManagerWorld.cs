@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -25,7 +26,7 @@ internal sealed class ManagerWorld
 
     public ManagerWorld(
         ulong seed = 1,
-        Func<Mailbox, IProposer>? proposer = null,
+        
         bool start = true,
         IReadOnlyList<ManagerFeature>? features = null
     )
@@ -38,16 +39,19 @@ internal sealed class ManagerWorld
         var ids = new SeededIdGenerator(Loop.ForkRandom());
         Bootstrap = ClusterBootstrap.Create(Issuer, ids, _managerHost.Time);
         Mailbox = _managerHost.Create("rpc");
-        Mailbox log = _managerHost.Create("log");
+        var credentials = new NodeCredentialsSource(Bootstrap.Node);
+InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
+var directory = new ManagerStateDirectory("/state", new SimulatedDisk(1));
+IRpcConnector connector = host.CreateConnector(RpcTrust.Mutual(credentials));
         Manager = new SwarmManager(
             new SwarmManagerOptions
             {
                 AdvertiseAddress = Address,
                 EnabledFeatures = features ?? SwarmManager.AllFeatures,
-                Ca = new CaOptions { AcceptManagers = true },
+                
                 Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             },
-            proposer is null ? new InMemoryClusterLog(log) : new InMemoryClusterLog(proposer(log)),
+            ManagerConsensus.CreateCluster(directory, Bootstrap, Address, connector, _managerHost, seed),
             Bootstrap.Node.NodeId,
             Bootstrap,
             _managerHost,
@@ -55,8 +59,7 @@ internal sealed class ManagerWorld
             Issuer,
             _random.NextUInt64()
         );
-        var credentials = new NodeCredentialsSource(Bootstrap.Node);
-        InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
+        
         var listen = new InMemoryListenOptions { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
         host.Listen(Address, Manager.RemoteServices, credentials, Mailbox, listen);
         host.Listen("local", Manager.LocalServices, credentials, Mailbox, new InMemoryListenOptions { IsLocal = true });

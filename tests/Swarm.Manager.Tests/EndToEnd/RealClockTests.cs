@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -20,9 +21,12 @@ public sealed class RealClockTests
         var issuer = new SimulatedCertificateIssuer(new SeededRandom(1));
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer });
         ClusterBootstrap bootstrap = ClusterBootstrap.Create(issuer, SystemIdGenerator.Instance, mailboxes.Time);
-        await using var manager = new SwarmManager(
+        InMemoryHost host = network.AddHost("10.0.0.1", mailboxes.Create("rpc"));
+var credentials = new NodeCredentialsSource(bootstrap.Node);
+await using ManagerConsensus consensus = ManagerConsensus.CreateCluster(new ManagerStateDirectory("/state", new SimulatedDisk(1)), bootstrap, ManagerWorld.Address, host.CreateConnector(RpcTrust.Mutual(credentials)), mailboxes, seed: 1);
+await using var manager = new SwarmManager(
             new SwarmManagerOptions { AdvertiseAddress = ManagerWorld.Address },
-            new InMemoryClusterLog(mailboxes.Create("log")),
+            consensus,
             bootstrap.Node.NodeId,
             bootstrap,
             mailboxes,
@@ -30,8 +34,7 @@ public sealed class RealClockTests
             issuer,
             seed: 1
         );
-        InMemoryHost host = network.AddHost("10.0.0.1", mailboxes.Create("rpc"));
-        var credentials = new NodeCredentialsSource(bootstrap.Node);
+        
         await using IAsyncDisposable remote = host.Listen(
             ManagerWorld.Address,
             manager.RemoteServices,

@@ -359,18 +359,15 @@ public sealed class SwarmManagerTests
     [InlineData(3)]
     public void LeadershipLost_NodesConnectAgainAndTheServiceRuns(ulong seed)
     {
-        FaultyProposer? log = null;
-        var world = new ManagerWorld(seed, mailbox =>
-            log = new FaultyProposer(mailbox, seed, new FaultyProposerOptions { FaultyTerms = 0 })
-        );
-        FakeNode node = world.JoinedNode();
+        var world = new ManagerWorld(seed);
+FakeNode node = world.JoinedNode();
         Service service = world.CreateService("web", 3);
         world.Until(() => world.Running(service.Id).Count == 3);
         var before = world.Running(service.Id).Select(task => task.Id).ToList();
 
         for (int i = 0; i < 3; i++)
         {
-            log!.LoseLeadership();
+            world.Manager.Consensus.StepDown();
             world.Until(() => !world.Manager.Writer.IsLeading);
             world.Until(() => world.Manager.Writer.IsLeading);
             world.Until(() => Ready(world, node));

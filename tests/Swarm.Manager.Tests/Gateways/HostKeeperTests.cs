@@ -104,7 +104,7 @@ public sealed class HostKeeperTests
         call.SetCaller(new CallerIdentity(CallerRole.Worker, "gateway"));
         var gateways = new GatewayService(harness.Writer);
         Task following = gateways.Follow(new(), new NoClient(), call);
-        var mailbox = new ThreadPoolMailbox("hosts", harness.Time);
+        var mailbox = new ThreadPoolMailboxFactory(harness.Time).Create("hosts");
         var keeper = new HostKeeper(harness.Writer, gateways, OrderAsync, mailbox, NullLogger.Instance);
         await mailbox.RunAsync(() => keeper.OnStateAsync(new ReactorContext(harness.State, harness.Writer), default));
         await Eventually.TrueAsync(until, () => $"{Find(harness)}");

@@ -159,12 +159,12 @@ public sealed class HostPlannerTests
     }
 
     [Theory]
-    [InlineData(AcmeClient.LimitReached, 2, 2)]
-    [InlineData(AcmeClient.LimitReached, 10_000, 15)]
-    [InlineData("another error", 2, 0)]
-    public void FindNext_AnotherNameHasFailed_WaitsOnlyAfterALimit(string error, int requested, int minutes)
+    [InlineData(true, 2, 2)]
+    [InlineData(true, 10_000, 15)]
+    [InlineData(false, 2, 0)]
+    public void FindNext_AnotherNameHasFailed_WaitsOnlyAfterALimit(bool isRateLimit, int requested, int minutes)
     {
-        FailedOrder failure = HostPlanner.Fail(null, Authority, new AcmeResult("", error, TimeSpan.FromMinutes(requested)), Start);
+        FailedOrder failure = HostPlanner.Fail(null, Authority, new AcmeResult("", "failed", TimeSpan.FromMinutes(requested), isRateLimit), Start);
         HostStatus due = Plan(Start);
 
         var next = HostPlanner.FindNext(

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>Runs a <see cref="NetworksCore"/> with a <see cref="TestState"/>, and lets nodes apply its messages.</summary>
+/// <summary>Runs a <see cref="NetworksMachine"/> with a <see cref="TestState"/>, and lets nodes apply its messages.</summary>
 internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 {
     private readonly Dictionary<string, long> _streams = [];
@@ -16,7 +16,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 
     public TestState State { get; } = new();
 
-    public NetworksCore Core { get; } = new(options ?? new NetworkStreamOptions());
+    public NetworksMachine Machine { get; } = new(options ?? new NetworkStreamOptions());
 
     public DateTimeOffset Now => State.Now;
 
@@ -38,13 +38,13 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
     {
         State.TakeChanges();
         _view = State.View;
-        Core.StartLeading(_view, Now);
+        Machine.StartLeading(_view, Now);
         ExecuteOutputs();
     }
 
     public void StopLeading()
     {
-        Core.StopLeading();
+        Machine.StopLeading();
         ExecuteOutputs();
     }
 
@@ -56,16 +56,16 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
             Nodes.Add(nodeId, node);
         }
 
-        Core.Open(++_lastStream, nodeId, Now);
-        IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take();
-        foreach (ReactorOutput output in outputs.Where(o => o is ReactorOutput.CloseStream))
+        Machine.Open(++_lastStream, nodeId, Now);
+        IReadOnlyList<MachineOutput> outputs = Machine.Outputs.Take();
+        foreach (MachineOutput output in outputs.Where(o => o is MachineOutput.CloseStream))
         {
             Execute(output);
         }
 
         _streams[nodeId] = _lastStream;
         node.StartStream();
-        foreach (ReactorOutput output in outputs.Where(o => o is ReactorOutput.Send<EncodedNetworkChanges>))
+        foreach (MachineOutput output in outputs.Where(o => o is MachineOutput.Send<EncodedNetworkChanges>))
         {
             Execute(output);
         }
@@ -81,7 +81,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         _waiting.Remove(nodeId);
         if (_streams.Remove(nodeId, out long stream))
         {
-            Core.OnStreamClosed(stream, Now);
+            Machine.OnStreamClosed(stream, Now);
             ExecuteOutputs();
         }
     }
@@ -96,7 +96,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         }
 
         Nodes[nodeId].Apply(message);
-        Core.OnApplied(_streams[nodeId], message.Number, Now);
+        Machine.OnApplied(_streams[nodeId], message.Number, Now);
         ExecuteOutputs();
         return true;
     }
@@ -104,25 +104,25 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
     /// <summary>A node reports all tasks that it stops.</summary>
     public void SetStopping(string nodeId, params string[] taskIds)
     {
-        Core.SetStopping(nodeId, taskIds, Now);
+        Machine.SetStopping(nodeId, taskIds, Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the changes of the state to the core.</summary>
+    /// <summary>Sends the changes of the state to the machine.</summary>
     public void Commit()
     {
         _view = State.View;
-        Core.OnChanges(_view, State.TakeChanges(), Now);
+        Machine.OnChanges(_view, State.TakeChanges(), Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the difference from the last known state to the core, as a reactor does after it lost changes.</summary>
+    /// <summary>Sends the difference from the last known state to the machine, as a runner does after it lost changes.</summary>
     public void CatchUp()
     {
         StoreView known = _view;
         State.TakeChanges();
         _view = State.View;
-        Core.OnChanges(_view, _view.ChangesSince(known, Core.Kinds), Now);
+        Machine.OnChanges(_view, _view.ChangesSince(known, Machine.Kinds), Now);
         ExecuteOutputs();
     }
 
@@ -130,10 +130,10 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
     public void Advance(TimeSpan time)
     {
         DateTimeOffset until = Now + time;
-        while (Core.NextTimer is { } next && next <= until)
+        while (Machine.NextTimer is { } next && next <= until)
         {
             State.Now = next > Now ? next : Now;
-            Core.OnTimer(Now);
+            Machine.OnTimer(Now);
             ExecuteOutputs();
         }
 
@@ -142,20 +142,20 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 
     private void ExecuteOutputs()
     {
-        for (IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take(); outputs.Count > 0; outputs = Core.Outputs.Take())
+        for (IReadOnlyList<MachineOutput> outputs = Machine.Outputs.Take(); outputs.Count > 0; outputs = Machine.Outputs.Take())
         {
-            foreach (ReactorOutput output in outputs)
+            foreach (MachineOutput output in outputs)
             {
                 Execute(output);
             }
         }
     }
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
-            case ReactorOutput.Send<EncodedNetworkChanges> send:
+            case MachineOutput.Send<EncodedNetworkChanges> send:
                 string receiver = NodeOf(send.Stream);
                 NetworkChanges message = NetworkChanges.Parser.ParseFrom(send.Message.ToByteArray());
                 Encoded.Add(send.Message);
@@ -167,12 +167,12 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
                 }
 
                 break;
-            case ReactorOutput.CloseStream close:
+            case MachineOutput.CloseStream close:
                 string nodeId = NodeOf(close.Stream);
                 Closed.Add((nodeId, close.Reason!.Code));
                 _streams.Remove(nodeId);
                 _waiting.Remove(nodeId);
-                Core.OnStreamClosed(close.Stream, Now);
+                Machine.OnStreamClosed(close.Stream, Now);
                 break;
         }
     }

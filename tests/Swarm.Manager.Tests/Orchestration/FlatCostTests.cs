@@ -159,12 +159,12 @@ public sealed class FlatCostTests
     {
         const string Own = "n0000009";
         const string Moved = "n0000010";
-        DispatcherCore core = c.Dispatcher;
+        DispatcherMachine machine = c.Dispatcher;
         string session = "";
         c.Step("a node opens a new session", () => session = c.OpenSession(Own, "10.7.7.1"));
         Assert.Equal("10.7.7.1", c.State.Get<Node>(Own)!.Status.Addr);
-        c.Step("a node sends a heartbeat", () => core.OnHeartbeat(Own, session, c.Now));
-        c.Step("a node reports a status", () => core.OnStatuses(
+        c.Step("a node sends a heartbeat", () => machine.OnHeartbeat(Own, session, c.Now));
+        c.Step("a node reports a status", () => machine.OnStatuses(
                 1,
                 Own,
                 session,
@@ -187,19 +187,19 @@ public sealed class FlatCostTests
             IsNew = true,
             Status = new NodeStatus { State = NodeState.Ready, Addr = "10.7.7.2" },
         };
-        c.Step("a follower opens its link", () => core.OpenLink(link, "manager1", c.Now));
+        c.Step("a follower opens its link", () => machine.OpenLink(link, "manager1", c.Now));
         c.Step("a follower reports a node", () =>
-            core.OnReport(link, new ServedNodeChanges { Changes = { change } }, c.State.Index, c.Now)
+            machine.OnReport(link, new ServedNodeChanges { Changes = { change } }, c.State.Index, c.Now)
         );
         Assert.Equal("10.7.7.2", c.State.Get<Node>(Moved)!.Status.Addr);
-        c.Step("a follower reports nothing", () => core.OnReport(link, new ServedNodeChanges(), c.State.Index, c.Now));
+        c.Step("a follower reports nothing", () => machine.OnReport(link, new ServedNodeChanges(), c.State.Index, c.Now));
 
         // Only this node gets the short period. Periods grow with the cluster, but this timer expires in the first second for all sizes.
         c.Step("the heartbeat period changes", static tx =>
             Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1)))
         );
-        c.Step("the timer for the heartbeats of a node expires", () => core.OnHeartbeat(Own, session, c.Now));
-        Assert.Equal((NodeState.Down, 1), (c.State.Get<Node>(Own)!.Status.State, core.LostNodes));
+        c.Step("the timer for the heartbeats of a node expires", () => machine.OnHeartbeat(Own, session, c.Now));
+        Assert.Equal((NodeState.Down, 1), (c.State.Get<Node>(Own)!.Status.State, machine.LostNodes));
     }
 
     private static Cluster WithPeriod(Cluster cluster, TimeSpan period) =>
@@ -239,10 +239,10 @@ public sealed class FlatCostTests
         {
             Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" },
         };
-        private readonly NodeRequestsCore _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
-        private readonly LogBrokerCore _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
-        private readonly RootRotationCore _roots;
-        private readonly IReactorCore[] _cores;
+        private readonly NodeRequestsMachine _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+        private readonly LogBrokerMachine _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
+        private readonly RootRotationMachine _roots;
+        private readonly ILeaderMachine[] _cores;
         private readonly ManualMailbox _mailbox;
         private readonly LocalProposer _log;
         private readonly StoreWriter _writer;
@@ -271,7 +271,7 @@ public sealed class FlatCostTests
             _agents = new SimulatedAgents(_writer.Feed, Run);
 
             SetLastManager(Reachability.Reachable);
-            _roots = new RootRotationCore(new CaOptions(), Issuer);
+            _roots = new RootRotationMachine(new CaOptions(), Issuer);
             _cores =
             [
                 Dispatcher,
@@ -280,11 +280,11 @@ public sealed class FlatCostTests
                 _logs,
                 _roots,
                 Keeper,
-                new RoleCore(TimeSpan.FromSeconds(1)),
-                new VolumesCore(),
-                new ScalingCore(Read),
+                new RoleMachine(TimeSpan.FromSeconds(1)),
+                new ClusterVolumesMachine(),
+                new ScalingMachine(Read),
             ];
-            Array.ForEach(_cores, core => core.StartLeading(Read(), Now));
+            Array.ForEach(_cores, machine => machine.StartLeading(Read(), Now));
             Introduction.Reset(State.All<Node>());
             foreach (Node node in State.All<Node>().Take(MaxNodesWithStreams))
             {
@@ -299,11 +299,11 @@ public sealed class FlatCostTests
 
         public SimulatedCertificateIssuer Issuer { get; } = new(new SeededRandom(3));
 
-        public NetworksCore Networks { get; } = new(new NetworkStreamOptions());
+        public NetworksMachine Networks { get; } = new(new NetworkStreamOptions());
 
-        public ManagerKeeperCore Keeper { get; } = new(wanted: 3, Manager);
+        public ManagerKeeperMachine Keeper { get; } = new(wanted: 3, Manager);
 
-        public DispatcherCore Dispatcher { get; } =
+        public DispatcherMachine Dispatcher { get; } =
             new(new DispatcherOptions(), Manager, new SeededRandom(4), new SeededIdGenerator(new SeededRandom(5)));
 
         public WorkerIntroduction Introduction { get; } = new(new WorkerIntroductionOptions(), seed: 1);
@@ -469,9 +469,9 @@ public sealed class FlatCostTests
                 _time.Advance(TimeSpan.FromSeconds(1));
                 _mailbox.Pump();
                 DeliverChanges();
-                foreach (IReactorCore core in _cores.Where(c => c.NextTimer <= Now))
+                foreach (ILeaderMachine machine in _cores.Where(c => c.NextTimer <= Now))
                 {
-                    core.OnTimer(Now);
+                    machine.OnTimer(Now);
                 }
 
                 TakeOutputs();
@@ -488,9 +488,9 @@ public sealed class FlatCostTests
                     Introduction.OnChanged(change);
                 }
 
-                foreach (IReactorCore core in _cores)
+                foreach (ILeaderMachine machine in _cores)
                 {
-                    core.OnChanges(view, item.Changes, Now);
+                    machine.OnChanges(view, item.Changes, Now);
                 }
 
                 TakeOutputs();
@@ -501,11 +501,11 @@ public sealed class FlatCostTests
         {
             while (Dispatcher.Outputs.Take() is { Count: > 0 } outputs)
             {
-                foreach (ReactorOutput output in outputs)
+                foreach (MachineOutput output in outputs)
                 {
-                    if (output is ReactorOutput.Send send)
+                    if (output is MachineOutput.Send send)
                     {
-                        _lastSession = (send as ReactorOutput.Send<SessionMessage>)?.Message.SessionId ?? _lastSession;
+                        _lastSession = (send as MachineOutput.Send<SessionMessage>)?.Message.SessionId ?? _lastSession;
                         Dispatcher.OnDrained(send.Stream, Now);
                     }
                     else if (output is DispatcherOutput.Post post)
@@ -521,7 +521,7 @@ public sealed class FlatCostTests
                 _roots.OnWritten(isWritten: true, Now);
             }
 
-            Array.ForEach(_cores, static core => core.Outputs.Clear());
+            Array.ForEach(_cores, static machine => machine.Outputs.Clear());
         }
     }
 }

@@ -30,13 +30,12 @@ public sealed class ReactorRunnerTests
     [Fact]
     public void LeadershipLost_ReactorIsDisposed_AndTheNextTermHasANewOne()
     {
-        FaultyProposer? log = null;
-        var world = new ManagerWorld(1, mailbox => log = new FaultyProposer(mailbox, 1, new FaultyProposerOptions { FaultyTerms = 0 }));
-        var reactors = new List<Recorder>();
+        var world = new ManagerWorld();
+var reactors = new List<Recorder>();
         Start(world, () => Add(reactors));
         world.Until(() => reactors.Count == 1 && reactors[0].Events.Count == 1);
 
-        log!.LoseLeadership();
+        world.Manager.Consensus.StepDown();
         world.Until(() => reactors.Count == 2 && reactors[1].Events.Count == 1);
 
         Assert.Equal((true, false), (reactors[0].IsDisposed, reactors[1].IsDisposed));

@@ -33,7 +33,7 @@ public sealed class AutoscalerTests
                 double[] curve = LoadSimulator.Curve(name);
                 var ours = LoadSimulator.Measure(
                     curve,
-                    LoadSimulator.Play(curve, LoadSimulator.Ours(), (int)ScalingCore.Interval.TotalSeconds)
+                    LoadSimulator.Play(curve, LoadSimulator.Ours(), (int)ScalingMachine.Interval.TotalSeconds)
                 );
                 var theirs = LoadSimulator.Measure(curve, LoadSimulator.Play(curve, LoadSimulator.Published(), 15));
                 return FormattableString.Invariant(

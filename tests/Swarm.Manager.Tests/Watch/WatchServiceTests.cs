@@ -132,7 +132,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
     {
         _caller.CancelAfter(TestLimits.Hang);
         var busy = new ManualMailbox(TimeProvider.System);
-        _writer = new StoreWriter(new StoreWriterOptions(), _log, [], new ThreadPoolMailbox("store", TimeProvider.System), seed: 1);
+        _writer = new StoreWriter(new StoreWriterOptions(), _log, [], new ThreadPoolMailboxFactory(TimeProvider.System).Create("store"), seed: 1);
         var service = new WatchService(_writer, busy);
         service.Start();
         _writer.Start();
@@ -520,9 +520,9 @@ public sealed class WatchServiceTests : IAsyncDisposable
     {
         // If a watch does not send or end as expected, the test fails after this time.
         _caller.CancelAfter(TestLimits.Hang);
-        var mailbox = new ThreadPoolMailbox("store", TimeProvider.System);
+        var mailbox = new ThreadPoolMailboxFactory(TimeProvider.System).Create("store");
         _writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _log, [], mailbox, seed: 1);
-        _service = new WatchService(_writer, new ThreadPoolMailbox("watch", TimeProvider.System), options, read);
+        _service = new WatchService(_writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"), options, read);
         _service.Start();
         _writer.Start();
         await WaitForHistoryAsync();

@@ -27,7 +27,7 @@ public sealed class AcmeClientTests : IDisposable
         await RespondAsync(400, """{"type":"urn:ietf:params:acme:error:badNonce"}""");
         await RespondAsync(429, """{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many\nrequests."}""", retryAfter);
 
-        Assert.Equal(new AcmeResult("", "a limit of the authority is reached: too many requests", TimeSpan.FromHours(2)), await order);
+        Assert.Equal(new AcmeResult("", "a limit of the authority is reached: too many requests", TimeSpan.FromHours(2), IsRateLimit: true), await order);
     }
 
     [Fact]

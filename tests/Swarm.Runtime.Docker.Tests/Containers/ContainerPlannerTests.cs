@@ -411,13 +411,7 @@ public class ContainerPlannerTests
                     Target = "/m",
                     TmpfsOptions = new Api.Mount.Types.TmpfsOptions { SizeBytes = 64, Mode = 0x3ff },
                 },
-                // The same mode with the bits of Go, from an earlier version.
-                new Api.Mount
-                {
-                    Type = MountType.Tmpfs,
-                    Target = "/go",
-                    TmpfsOptions = new Api.Mount.Types.TmpfsOptions { Mode = 0x1001ff },
-                },
+                
             ])
         );
         EngineParameters old = Tasks.Plan(task, "1.24").Create;
@@ -427,7 +421,7 @@ public class ContainerPlannerTests
         Assert.Equal("size=64,mode=1777", old.HostConfig.Tmpfs["/m"]);
         EngineParameters now = Tasks.Plan(task).Create;
         Assert.Null(now.HostConfig.Binds);
-        Assert.Equal(["bind", "volume", "volume", "tmpfs", "tmpfs"], now.HostConfig.Mounts.Select(static mount => mount.Type));
+        Assert.Equal(["bind", "volume", "volume", "tmpfs"], now.HostConfig.Mounts.Select(static mount => mount.Type));
         Assert.All(now.HostConfig.Mounts.Skip(3), static mount => Assert.Equal(0x3ffu, mount.TmpfsOptions.Mode));
         Assert.True(now.HostConfig.Mounts[1].VolumeOptions.NoCopy);
     }

@@ -169,7 +169,7 @@ public sealed class InProcessWorkTests
     private Task Run(Func<CancellationToken, Task> call)
     {
         Task? task = null;
-        _loop.Create("agent").Post(() => task = call(CancellationToken.None));
+        _loop.Create("agent").Post(new Action(() => task = call(CancellationToken.None)));
         _loop.RunToRest();
         return task!;
     }

@@ -27,11 +27,11 @@ internal sealed class MemoryManager : IAsyncDisposable
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         ClusterCa ca = ClusterCa.Create(issuer, now);
         var source = new NodeCredentialsSource(ca.IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), now));
-        var mailbox = new ThreadPoolMailbox("manager", TimeProvider.System);
+        var mailbox = new ThreadPoolMailboxFactory(TimeProvider.System).Create("manager");
         _proposer = new LocalProposer(mailbox);
         _writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
-        _watch = new WatchService(_writer, new ThreadPoolMailbox("watch", TimeProvider.System));
-        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailbox("host", TimeProvider.System));
+        _watch = new WatchService(_writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"));
+        InMemoryHost host = new InMemoryNetwork().AddHost("host", new ThreadPoolMailboxFactory(TimeProvider.System).Create("host"));
         _listener = host.Listen(
             Socket,
             [Control.BindService(new ControlService(_writer, issuer)), Watch.BindService(_watch)],

@@ -31,7 +31,7 @@ internal sealed class HistoryCluster : IDisposable
             {
                 Seed = seed,
                 Workers = workers,
-                Log = new FaultyProposerOptions { FaultyTerms = 0, MaxDelay = MaxCommitDelay },
+                MaxCommitDelay = MaxCommitDelay,
                 NanoCpus = 4 * Cpu,
                 MemoryBytes = 8L << 30,
                 Storage = Storage,

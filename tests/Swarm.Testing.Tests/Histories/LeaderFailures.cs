@@ -5,7 +5,7 @@ using Swarm.Core;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Lets the leader of a simulated cluster fail after each log entry that follows from a request. Some entries in flight are lost. The next
+/// Lets the leader of a simulated cluster fail after each log entry that follows from a request. Entries in flight are committed late. The next
 /// leader has new controllers, reactors and sessions. It must finish the request.
 /// </summary>
 internal sealed class LeaderFailures

@@ -55,7 +55,7 @@ public sealed class ScenarioTests
         Assert.True(statistics.Median("messages lost") >= 20, statistics.ToString());
         foreach (
             string fault in (string[])
-                ["agent crashes", "agent restarts", "log: terms ended", "task failed", "link cut one way", "service scaled"]
+                ["agent crashes", "agent restarts", "leadership lost", "task failed", "link cut one way", "service scaled"]
         )
         {
             Assert.True(statistics.Median(fault) >= 1, $"{fault}: fewer than half of the seeds have it\n{statistics}");
@@ -65,7 +65,7 @@ public sealed class ScenarioTests
         {
             foreach (
                 string fault in (string[])
-                    ["log: entries lost", "log: entries late", "agent crashes while joining", "network slow", "calls repeated"]
+                    ["manager crashes", "writes interrupted", "agent crashes while joining", "network slow", "calls repeated"]
             )
             {
                 Assert.True(statistics.Names.Contains(fault), $"{fault}: no seed has it\n{statistics}");

@@ -109,7 +109,7 @@ public sealed class VolumeScenarioTests
                 Seed = seed,
                 Workers = 3,
                 Storage = _storage,
-                Log = new FaultyProposerOptions { FaultyTerms = 0 },
+                MaxCommitDelay = TimeSpan.FromMilliseconds(50),
             }
         );
         cluster.Start();

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Internal;
@@ -16,12 +17,13 @@ namespace Swarm.Agent.Requests;
 /// <param name="options">The options of the agent.</param>
 /// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="connector">Connects to managers.</param>
+/// <param name="mailbox">The mailbox of the agent.</param>
 /// <param name="logger">Receives errors.</param>
 /// <param name="stopping">Cancelled when the agent stops. This ends all programs.</param>
 internal sealed partial class ExecRunner(
     SwarmAgentOptions options,
     Func<IEnumerable<TaskRunner>> getRunning,
-    IRpcConnector connector,
+    IRpcConnector connector, Mailbox mailbox,
     ILogger logger,
     CancellationToken stopping
 )
@@ -31,7 +33,9 @@ internal sealed partial class ExecRunner(
     /// <summary>Connects a program with its client, and starts it.</summary>
     /// <param name="manager">The address of the manager that sent the request.</param>
     /// <param name="execId">The id of the request.</param>
-    internal async void Run(string manager, string execId)
+    internal void Run(string manager, string execId) => mailbox.Observe(RunInBackgroundAsync(manager, execId));
+
+private async Task RunInBackgroundAsync(string manager, string execId)
     {
         _running++;
         try
@@ -106,7 +110,7 @@ internal sealed partial class ExecRunner(
             { ControllerDecided.IsCompleted: false } =>
                 $"task {taskId} is not ready yet, because the node still removes the leftovers of old tasks. Try again later",
             { Controller: not ITaskExecSource } =>
-                $"tasks of the runtime '{RuntimePlugins.NameOf(task.Core.Task)}' cannot run more programs",
+                $"tasks of the runtime '{RuntimePlugins.NameOf(task.Machine.Task)}' cannot run more programs",
             _ => null,
         };
 

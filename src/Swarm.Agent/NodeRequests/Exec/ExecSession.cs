@@ -88,11 +88,11 @@ internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<Serve
     // While the program does not read its input, this loop does not notice the end of the call. The writes of the other direction do.
     private async Task WriteInputAsync(ReadOnlyMemory<byte> data)
     {
-        using ITimer timer = mailbox.Time.CreateTimer(_ => mailbox.Post(CheckClient), null, CheckInterval, CheckInterval);
+        using ITimer timer = mailbox.Time.CreateTimer(_ => mailbox.Post(CheckClientAsync), null, CheckInterval, CheckInterval);
         await exec.WriteInputAsync(data, _disconnected.Token);
     }
 
-    private async void CheckClient()
+    private async Task CheckClientAsync()
     {
         if (!_sending.IsCompleted)
         {

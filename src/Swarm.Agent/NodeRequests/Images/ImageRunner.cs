@@ -32,9 +32,9 @@ internal sealed partial class ImageRunner(
     /// <summary>Executes one request.</summary>
     /// <param name="manager">The address of the manager that sent the request.</param>
     /// <param name="imagesId">The id of the request.</param>
-    internal void Run(string manager, string imagesId) => mailbox.Post(() => Execute(manager, imagesId));
+    internal void Run(string manager, string imagesId) => mailbox.Post(() => ExecuteInBackgroundAsync(manager, imagesId));
 
-    private async void Execute(string manager, string imagesId)
+    private async Task ExecuteInBackgroundAsync(string manager, string imagesId)
     {
         try
         {

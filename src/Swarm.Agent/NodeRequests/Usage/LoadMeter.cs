@@ -35,7 +35,7 @@ internal sealed class LoadMeter(
     /// <returns>The services with at least one value or error.</returns>
     internal async Task<List<ServiceLoad>> MeasureAsync(IReadOnlyList<ScaledService> services, CancellationToken end)
     {
-        ILookup<string, TaskRunner> tasks = getRunning().ToLookup(static task => task.Core.Task.ServiceId, StringComparer.Ordinal);
+        ILookup<string, TaskRunner> tasks = getRunning().ToLookup(static task => task.Machine.Task.ServiceId, StringComparer.Ordinal);
         Dictionary<string, TaskUsage> usages = _rates
             .Update(await usage.MeasureAsync(services.Where(static s => s.MeasuresUsage).SelectMany(s => tasks[s.ServiceId]), end))
             .ToDictionary(static u => u.TaskId, StringComparer.Ordinal);
@@ -153,7 +153,7 @@ internal sealed class LoadMeter(
         try
         {
             using var limit = new CancellationTokenSource(ReadTimeout, time);
-            page = await MetricsPage.ReadAsync(service.MetricsPage, task?.Core.Status, limit.Token);
+            page = await MetricsPage.ReadAsync(service.MetricsPage, task?.Machine.Status, limit.Token);
         }
         catch (Exception e)
         {

@@ -57,18 +57,18 @@ internal sealed partial class LoadReporter(
         }
         else if (HasServices)
         {
-            ReportTraffic();
+            mailbox.Observe(ReportTrafficAsync());
         }
 
         if (HasServices && !_isMeasuring)
         {
-            ReportValues();
+            mailbox.Observe(ReportValuesAsync());
         }
     }
 
     private bool IsConnected => _connection is { Closed.IsCancellationRequested: false };
 
-    private async void ReportTraffic()
+    private async Task ReportTrafficAsync()
     {
         bool isLost = false;
         while (!stopping.IsCancellationRequested)
@@ -92,7 +92,7 @@ internal sealed partial class LoadReporter(
         _pause = null;
     }
 
-    private async void ReportValues()
+    private async Task ReportValuesAsync()
     {
         _isMeasuring = true;
         while (HasServices && !stopping.IsCancellationRequested)

@@ -39,7 +39,7 @@ internal sealed partial class UsageReporter(
         Stop();
         var end = new CancellationTokenSource();
         _end = end;
-        Run(connection, interval > MinInterval ? interval : MinInterval, end.Token);
+        mailbox.Observe(RunAsync(connection, interval > MinInterval ? interval : MinInterval, end.Token));
     }
 
     /// <summary>Stops to measure.</summary>
@@ -49,7 +49,7 @@ internal sealed partial class UsageReporter(
         _end = null;
     }
 
-    private async void Run(SessionConnection connection, TimeSpan interval, CancellationToken end)
+    private async Task RunAsync(SessionConnection connection, TimeSpan interval, CancellationToken end)
     {
         var rates = new UsageRates();
         try

@@ -45,13 +45,13 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
         {
             // Starts in a separate mailbox turn, so that all writes of the current turn are in the same batch.
             _isRunning = true;
-            mailbox.Post(Run);
+            mailbox.Post(RunAsync);
         }
 
         return done;
     }
 
-    private async void Run()
+    private async Task RunAsync()
     {
         while (_pending.Count > 0)
         {

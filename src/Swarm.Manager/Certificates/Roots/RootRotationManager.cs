@@ -10,11 +10,11 @@ namespace Swarm.Manager;
 /// <summary>Leads changes of the root certificate to their end, while this manager is the leader. Thread-safe.</summary>
 internal sealed class RootRotationManager : IStartable
 {
-    private readonly RootRotationCore _core;
+    private readonly RootRotationMachine _machine;
     private readonly CertificateIssuer _issuer;
     private readonly ManagerStatusList _managers;
     private readonly ILogger _logger;
-    private readonly Reactor _reactor;
+    private readonly LeaderMachineRunner _runner;
     private string _problem = "";
 
     /// <summary>Creates the object. Call <see cref="Start"/> to start it.</summary>
@@ -36,14 +36,14 @@ internal sealed class RootRotationManager : IStartable
         _issuer = issuer;
         _managers = managers;
         _logger = logger;
-        _core = new RootRotationCore(options, issuer);
-        _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = LogProblem };
+        _machine = new RootRotationMachine(options, issuer);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = LogProblem };
     }
 
     /// <summary>Starts to process changes of the store and of the managers.</summary>
     public void Start()
     {
-        _reactor.Start();
+        _runner.Start();
         _managers.Changed += OnManagersChanged;
         OnManagersChanged(null, EventArgs.Empty);
     }
@@ -51,13 +51,13 @@ internal sealed class RootRotationManager : IStartable
     public ValueTask DisposeAsync()
     {
         _managers.Changed -= OnManagersChanged;
-        return _reactor.DisposeAsync();
+        return _runner.DisposeAsync();
     }
 
     private void OnManagersChanged(object? sender, EventArgs e) =>
-        _reactor.Mailbox.Post(() =>
-            _reactor.Step(now =>
-                _core.OnManagers(
+        _runner.Mailbox.Post(() =>
+            _runner.Step(now =>
+                _machine.OnManagers(
                     _managers
                         .Members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable)
                         .Select(static m => m.NodeId),
@@ -68,15 +68,15 @@ internal sealed class RootRotationManager : IStartable
 
     private void LogProblem()
     {
-        if (_core.Problem != _problem && _core.Problem.Length > 0)
+        if (_machine.Problem != _problem && _machine.Problem.Length > 0)
         {
-            RootsLog.NotUsable(_logger, _core.Problem);
+            RootsLog.NotUsable(_logger, _machine.Problem);
         }
 
-        _problem = _core.Problem;
+        _problem = _machine.Problem;
     }
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
@@ -97,7 +97,7 @@ internal sealed class RootRotationManager : IStartable
         // Create the secrets before the transaction. The transaction can run twice and must then use the same secrets.
         byte[] worker = _issuer.CreateTokenSecret();
         byte[] manager = _issuer.CreateTokenSecret();
-        _reactor.Post(
+        _runner.Post(
             "root.finish",
             tx => RootRotationWrites.Finish(tx, finish, worker, manager),
             (error, now) =>
@@ -107,13 +107,13 @@ internal sealed class RootRotationManager : IStartable
                     RootsLog.Rotated(_logger, finish.Offline);
                 }
 
-                _core.OnWritten(error is null, now);
+                _machine.OnWritten(error is null, now);
             }
         );
     }
 
     private void Post(string name, Action<IStoreTransaction> write) =>
-        _reactor.Post(name, write, (error, now) => _core.OnWritten(error is null, now));
+        _runner.Post(name, write, (error, now) => _machine.OnWritten(error is null, now));
 }
 
 /// <summary>

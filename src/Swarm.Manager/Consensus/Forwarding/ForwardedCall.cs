@@ -74,7 +74,7 @@ internal sealed class ForwardedCall
 
             if (left <= TimeSpan.Zero)
             {
-                throw new SwarmException(SwarmErrorCode.Unavailable, _owner.DescribeNoLeader());
+                throw _owner.CreateNoLeaderError();
             }
 
             await _owner.WaitAsync(change, left, _context.CancellationToken);
@@ -117,7 +117,7 @@ internal sealed class ForwardedCall
                     $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}",
                     unsent
                 )
-                : new SwarmException(SwarmErrorCode.Unavailable, _owner.DescribeNoLeader(), failure);
+                : _owner.CreateNoLeaderError(failure);
         }
 
         var change = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

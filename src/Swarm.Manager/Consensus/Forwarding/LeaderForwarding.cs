@@ -26,7 +26,13 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         "The swarm does not have a leader. It's possible that too few managers are online. "
         + "Make sure more than half of the managers are online.";
 
-    /// <summary>Says what to do if the missing managers cannot return.</summary>
+    /// <summary>The <see cref="SwarmException.Reason"/> of an error with the message <see cref="NoLeader"/>.</summary>
+public const string NoLeaderReason = "no-leader";
+
+/// <summary>The <see cref="SwarmException.Reason"/> if the managers have lost their quorum. The message then says what to do.</summary>
+public const string NoQuorumReason = "no-quorum";
+
+/// <summary>Says what to do if the missing managers cannot return.</summary>
     public const string HowToRecover =
         "If they have lost their state, start a remaining manager once with --force-new-cluster "
         + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
@@ -189,20 +195,25 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
-    internal string DescribeNoLeader() => GetQuorumAdvice() is { Length: > 0 } advice ? $"{NoLeader} {advice}" : NoLeader;
+    internal SwarmException CreateNoLeaderError(Exception? cause = null) =>
+GetQuorumAdvice() is { Length: > 0 } advice
+? new SwarmException(SwarmErrorCode.Unavailable, $"{NoLeader} {advice}", cause) { Reason = NoQuorumReason }
+: new SwarmException(SwarmErrorCode.Unavailable, NoLeader, cause) { Reason = NoLeaderReason };
 
     /// <summary>Adds a task that completes at the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)
     {
         lock (_gate)
         {
-            if (_disposed || _waiting.Count >= Options.MaxWaiting)
-            {
-                throw new SwarmException(
-                    SwarmErrorCode.Unavailable,
-                    _disposed ? "this manager is stopping. Try another manager" : DescribeNoLeader()
-                );
-            }
+            if (_disposed)
+{
+throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
+}
+
+if (_waiting.Count >= Options.MaxWaiting)
+{
+throw CreateNoLeaderError();
+}
 
             _waiting.Add(waiter);
         }

@@ -36,7 +36,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         ILogger logger
     )
     {
-        _quorum = new QuorumMonitor(consensus, writer, mailbox.Time, logger);
+        _quorum = new QuorumMonitor(consensus, writer, mailbox, logger);
         _statuses = statuses;
         _consensus = consensus;
         _writer = writer;
@@ -50,7 +50,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     public void Start()
     {
         _leaders.Changed += OnChanged;
-        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(Check), null, TimeSpan.Zero, CheckInterval);
+        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(CheckAsync), null, TimeSpan.Zero, CheckInterval);
     }
 
     public ValueTask DisposeAsync()
@@ -62,9 +62,9 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private void OnChanged(object? sender, EventArgs e) => _mailbox.Post(Check);
+    private void OnChanged(object? sender, EventArgs e) => _mailbox.Post(CheckAsync);
 
-    private async void Check()
+    private async Task CheckAsync()
     {
         if (_isChecking || _disposed)
         {

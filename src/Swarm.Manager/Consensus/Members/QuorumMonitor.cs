@@ -10,11 +10,11 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Logs a warning if the cluster has no leader because too few managers are reachable. Call it in one mailbox.</summary>
-internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writer, TimeProvider time, ILogger logger)
+internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writer, Mailbox mailbox, ILogger logger)
 {
     // A normal election takes less time than this. It needs no warning.
     private const int ElectionTimeouts = 3;
-    private readonly MonotonicClock _clock = new(time);
+    private readonly MonotonicClock _clock = new(mailbox.Time);
     private DateTimeOffset? _since;
     private volatile string _advice = "";
     private IReadOnlyList<ulong> _unreachable = [];
@@ -32,7 +32,9 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
 
     /// <summary>Checks whether there is a leader. If there was no leader for some time, it checks which members are reachable.</summary>
     /// <param name="hasLeader">True if this manager is the leader, or knows the leader.</param>
-    public async void Check(bool hasLeader)
+    public void Check(bool hasLeader) => mailbox.Observe(CheckAsync(hasLeader));
+
+private async Task CheckAsync(bool hasLeader)
     {
         DateTimeOffset now = _clock.Now;
         if (hasLeader)
@@ -87,7 +89,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         if (!_isStopped && _since == since && reachable < needed && _advice != advice)
         {
             _advice = advice;
-            ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, time.GetUtcNow() - (_clock.Now - since), advice);
+            ConsensusLog.QuorumLost(logger, reachable, members.Length, needed, mailbox.Time.GetUtcNow() - (_clock.Now - since), advice);
         }
     }
 

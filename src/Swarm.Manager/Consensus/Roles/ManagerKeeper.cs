@@ -6,11 +6,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Keeps the number of managers while this manager is the leader. <see cref="ManagerKeeperCore"/> decides. Thread-safe.</summary>
+/// <summary>Keeps the number of managers while this manager is the leader. <see cref="ManagerKeeperMachine"/> decides. Thread-safe.</summary>
 internal sealed class ManagerKeeper : IStartable
 {
-    private readonly ManagerKeeperCore _core;
-    private readonly Reactor _reactor;
+    private readonly ManagerKeeperMachine _machine;
+    private readonly LeaderMachineRunner _runner;
     private readonly ManagerStatusList _statuses;
     private readonly CertificateIssuer _issuer;
     private readonly ILogger _logger;
@@ -38,13 +38,13 @@ internal sealed class ManagerKeeper : IStartable
         _statuses = statuses;
         _issuer = issuer;
         _logger = logger;
-        _core = new ManagerKeeperCore(wanted, nodeId) { ReplacementDelay = replacementDelay };
-        _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
+        _machine = new ManagerKeeperMachine(wanted, nodeId) { ReplacementDelay = replacementDelay };
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute);
     }
 
     public void Start()
     {
-        _reactor.Start();
+        _runner.Start();
         _statuses.Changed += OnStatusesChanged;
         OnStatusesChanged(null, EventArgs.Empty);
     }
@@ -52,13 +52,13 @@ internal sealed class ManagerKeeper : IStartable
     public ValueTask DisposeAsync()
     {
         _statuses.Changed -= OnStatusesChanged;
-        return _reactor.DisposeAsync();
+        return _runner.DisposeAsync();
     }
 
     private void OnStatusesChanged(object? sender, EventArgs e) =>
-        _reactor.Mailbox.Post(() => _reactor.Step(now => _core.OnMembers(_statuses.Members, now)));
+        _runner.Mailbox.Post(() => _runner.Step(now => _machine.OnMembers(_statuses.Members, now)));
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
@@ -74,7 +74,7 @@ internal sealed class ManagerKeeper : IStartable
     private void Write(ManagerChange change)
     {
         bool isWritten = false;
-        _reactor.Post(
+        _runner.Post(
             "node.managers",
             tx => isWritten = change.TryApply(tx, _issuer, _statuses.Members),
             (error, now) =>
@@ -91,7 +91,7 @@ internal sealed class ManagerKeeper : IStartable
                     log(_logger, change.Node.Id, change.Node.Description?.Hostname ?? "", change.Reason);
                 }
 
-                _core.OnWritten(change, isApplied, now);
+                _machine.OnWritten(change, isApplied, now);
             }
         );
     }

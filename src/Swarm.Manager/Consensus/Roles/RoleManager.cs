@@ -13,8 +13,8 @@ namespace Swarm.Manager;
 internal sealed class RoleManager : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
-    private readonly RoleCore _core = new(RetryDelay);
-    private readonly Reactor _reactor;
+    private readonly RoleMachine _machine = new(RetryDelay);
+    private readonly LeaderMachineRunner _runner;
     private readonly ManagerMembership _membership;
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
@@ -30,7 +30,7 @@ internal sealed class RoleManager : IAsyncDisposable
         _membership = membership;
         _members = members;
         _logger = logger ?? NullLogger.Instance;
-        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
     /// <summary>The nodes that were managers until a new cluster was forced. They become workers.</summary>
@@ -39,8 +39,8 @@ internal sealed class RoleManager : IAsyncDisposable
     /// <summary>Starts to process changes of the store and the members.</summary>
     public void Start()
     {
-        _core.SetLostManagers(LostManagers);
-        _reactor.Start();
+        _machine.SetLostManagers(LostManagers);
+        _runner.Start();
         _members.Changed += OnMembersChanged;
         OnMembersChanged(null, EventArgs.Empty);
     }
@@ -48,7 +48,7 @@ internal sealed class RoleManager : IAsyncDisposable
     public ValueTask DisposeAsync()
     {
         _members.Changed -= OnMembersChanged;
-        return _reactor.DisposeAsync();
+        return _runner.DisposeAsync();
     }
 
     /// <summary>Makes a worker the desired role of a node that is no longer a manager, although nobody demoted it.</summary>
@@ -63,11 +63,11 @@ internal sealed class RoleManager : IAsyncDisposable
     }
 
     private void OnMembersChanged(object? sender, EventArgs e) =>
-        _reactor.Mailbox.Post(() =>
-            _reactor.Step(_ => _core.OnMembers([.. _members.All.Select(static m => m.NodeId)], _membership.Learners))
+        _runner.Mailbox.Post(() =>
+            _runner.Step(_ => _machine.OnMembers([.. _members.All.Select(static m => m.NodeId)], _membership.Learners))
         );
 
-    private void Execute(ReactorOutput output)
+    private void Execute(MachineOutput output)
     {
         switch (output)
         {
@@ -81,16 +81,16 @@ internal sealed class RoleManager : IAsyncDisposable
                 Post("node.certificate", renew.NodeId, tx => RenewCertificate(tx, renew.NodeId));
                 break;
             case RoleOutput.AddVote add:
-                AddVote(add.NodeId);
+                _runner.Mailbox.Observe(AddVoteAsync(add.NodeId));
                 break;
             case RoleOutput.Remove remove:
-                Remove(remove.NodeId);
+                _runner.Mailbox.Observe(RemoveAsync(remove.NodeId));
                 break;
         }
     }
 
     private void Post(string name, string nodeId, Action<IStoreTransaction> write) =>
-        _reactor.Post(name, write, (error, now) => _core.OnWritten(nodeId, error, now));
+        _runner.Post(name, write, (error, now) => _machine.OnWritten(nodeId, error, now));
 
     private static void Write(IStoreTransaction tx, RoleOutput.Write write)
     {
@@ -113,7 +113,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
     }
 
-    private async void AddVote(string nodeId)
+    private async Task AddVoteAsync(string nodeId)
     {
         bool isVoter = false;
         SwarmException? error = null;
@@ -123,14 +123,14 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleCore retries after every error.
+            // No caller waits for this result. RoleMachine retries after every error.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
         }
 
-        _reactor.Step(now => _core.OnVoteAdded(nodeId, isVoter, error, now));
+        _runner.Step(now => _machine.OnVoteAdded(nodeId, isVoter, error, now));
     }
 
-    private async void Remove(string nodeId)
+    private async Task RemoveAsync(string nodeId)
     {
         SwarmException? error = null;
         try
@@ -142,7 +142,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleCore retries after every error.
+            // No caller waits for this result. RoleMachine retries after every error.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
             if (error.Code is SwarmErrorCode.FailedPrecondition or SwarmErrorCode.Internal)
             {
@@ -150,6 +150,6 @@ internal sealed class RoleManager : IAsyncDisposable
             }
         }
 
-        _reactor.Step(now => _core.OnRemoved(nodeId, error, now));
+        _runner.Step(now => _machine.OnRemoved(nodeId, error, now));
     }
 }

@@ -60,7 +60,9 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
     /// Asks the member from time to time whether it is healthy. If it was the leader, this also shows whether its process has ended.
     /// </summary>
     /// <param name="isNative">Gets whether the member uses this software.</param>
-    public async void Check(Func<bool> isNative)
+    public void Check(Func<bool> isNative) => peer.Transport.Mailbox.Observe(CheckAsync(isNative));
+
+private async Task CheckAsync(Func<bool> isNative)
     {
         DateTimeOffset now = peer.Transport.Clock.Now;
         if (_isChecking || now - _checked < RaftTransportLimits.RetryDelay)

@@ -76,8 +76,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
     internal void Start()
     {
-        Run(_ordered, isOrdered: true);
-        Run(_unordered, isOrdered: false);
+        _owner.Mailbox.Observe(RunAsync(_ordered, isOrdered: true));
+        _owner.Mailbox.Observe(RunAsync(_unordered, isOrdered: false));
     }
 
     public async ValueTask DisposeAsync()
@@ -95,7 +95,9 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// Sends one snapshot at a time. If the core sends another one, the first is no longer useful, because it is too old or has an earlier
     /// term. So it is cancelled, and only the result of the last one is reported.
     /// </summary>
-    internal async void SendSnapshot(RaftMessage message, Func<Stream?> open)
+    internal void SendSnapshot(RaftMessage message, Func<Stream?> open) => _owner.Mailbox.Observe(SendSnapshotAsync(message, open));
+
+private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
         CancellationTokenSource? before = _sending;
@@ -126,7 +128,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         }
     }
 
-    private async void Run(PeerQueue queue, bool isOrdered)
+    private async Task RunAsync(PeerQueue queue, bool isOrdered)
     {
         while (!_stop.IsCancellationRequested)
         {

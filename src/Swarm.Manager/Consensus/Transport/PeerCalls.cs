@@ -35,11 +35,11 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
         }
         else
         {
-            SendInParallel(queue, message);
+            peer.Transport.Mailbox.Observe(SendInParallelAsync(queue, message));
         }
     }
 
-    private async void SendInParallel(PeerQueue queue, RaftMessage message)
+    private async Task SendInParallelAsync(PeerQueue queue, RaftMessage message)
     {
         _parallel++;
         try

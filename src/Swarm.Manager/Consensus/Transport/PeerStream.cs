@@ -28,7 +28,7 @@ internal sealed class PeerStream
             new CallOptions(cancellationToken: peer.Stop)
         );
         var stream = new PeerStream(call, queue);
-        stream.Watch();
+        peer.Transport.Mailbox.Observe(stream.WatchAsync());
         using ITimer late = peer.Transport.Mailbox.Time.CreateTimer(
             static call => ((IDisposable)call!).Dispose(),
             call,
@@ -60,7 +60,7 @@ internal sealed class PeerStream
     }
 
     // Notices the end of the stream while nothing is sent on it.
-    private async void Watch()
+    private async Task WatchAsync()
     {
         try
         {

@@ -93,7 +93,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
                     // Proposals are not forwarded to the leader, and a snapshot never arrives in a batch.
                     break;
                 case MessageType.MsgVote or MessageType.MsgPreVote:
-                    ReceiveVoteRequest(to, message);
+                    transport.Mailbox.Observe(ReceiveVoteRequestAsync(to, message));
                     break;
                 default:
                     to.Receive(message);
@@ -107,7 +107,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
     }
 
-    private async void ReceiveVoteRequest(RaftNode to, RaftMessage message)
+    private async Task ReceiveVoteRequestAsync(RaftNode to, RaftMessage message)
     {
         // A leader that its voters cannot reach would be useless.
         if (await transport.IsHealthyAsync(message.From))

@@ -48,7 +48,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     /// <param name="isPaused">Whether the first message must wait for <see cref="Resume"/>.</param>
     public void Open(long number, string nodeId, IStoreReader view, DateTimeOffset now, bool isPaused = false)
     {
-        Close(nodeId, ReactorErrors.MustDisconnect());
+        Close(nodeId, LeaderErrors.MustDisconnect());
         var stream = new AssignmentStream(number, nodeId, secrets, _dependents) { IsPaused = isPaused };
         stream.Set.MarkAll(view);
         _byNode.Add(nodeId, stream);

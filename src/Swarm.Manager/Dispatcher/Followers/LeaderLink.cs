@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The I/O adapter of <see cref="LeaderReports"/>. It keeps a stream open to each new leader, and sends the writes of this manager's nodes
 /// there. Runs only in the mailbox of the dispatcher.
 /// </summary>
-internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
+internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, LeaderMachineRunner runner, DispatcherMachine machine)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
@@ -24,7 +24,9 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
     private bool _watchesQuorum;
 
     /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
-    public async void Run()
+    public void Run() => runner.Mailbox.Observe(RunAsync());
+
+private async Task RunAsync()
     {
         if (_isRunning)
         {
@@ -32,17 +34,19 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
         }
 
         _isRunning = true;
-        while (!reactor.IsStopped && leaders.Current is { IsLocal: false, ServesAllNodes: false } route)
+        while (!runner.IsStopped && group.Leaders.Current is { IsLocal: false, ServesAllNodes: false } route)
         {
             await ReportAsync(route);
-            await leaders.PauseAsync(route.StreamsEnd);
+            await group.Leaders.PauseAsync(route.StreamsEnd);
         }
 
         _isRunning = false;
     }
 
     /// <summary>Checks the quorum while a node waits for a leader before it stops. Otherwise, the last manager of a cluster would stop slowly.</summary>
-    public async void WatchQuorum(Task announcement)
+    public void WatchQuorum(Task announcement) => runner.Mailbox.Observe(WatchQuorumAsync(announcement));
+
+private async Task WatchQuorumAsync(Task announcement)
     {
         _announcements.Add(announcement);
         if (_watchesQuorum)
@@ -51,12 +55,12 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
         }
 
         _watchesQuorum = true;
-        while (HasOpenAnnouncement() && !reactor.IsStopped)
+        while (HasOpenAnnouncement() && !runner.IsStopped)
         {
-            await leaders.PauseAsync(reactor.Stopping);
-            if (HasOpenAnnouncement() && leaders.Current is null && await group.HasLostQuorumAsync())
+            await group.Leaders.PauseAsync(runner.Stopping);
+            if (HasOpenAnnouncement() && group.Leaders.Current is null && await group.HasLostQuorumAsync())
             {
-                reactor.Step(_ => core.OnQuorumLost());
+                runner.Step(_ => machine.OnQuorumLost());
             }
         }
 
@@ -71,10 +75,10 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
     /// <exception cref="SwarmException">The write failed, or there was no leader for some seconds.</exception>
     public async Task WriteAsync(DispatcherCommand.ForNodes command, CancellationToken cancellationToken)
     {
-        long start = reactor.Mailbox.Time.GetTimestamp();
+        long start = runner.Mailbox.Time.GetTimestamp();
         while (true)
         {
-            LeaderRoute? route = leaders.Current;
+            LeaderRoute? route = group.Leaders.Current;
             try
             {
                 await (
@@ -86,10 +90,10 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
             }
             catch (SwarmException e)
                 when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
-                    && reactor.Mailbox.Time.GetElapsedTime(start) < WriteTimeout
+                    && runner.Mailbox.Time.GetElapsedTime(start) < WriteTimeout
                 )
             {
-                await leaders.PauseAsync(cancellationToken);
+                await group.Leaders.PauseAsync(cancellationToken);
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }
@@ -103,7 +107,7 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
 
     private async Task SendAsync(LeaderRoute route, DispatcherCommand.ForNodes command)
     {
-        DateTime deadline = (reactor.Mailbox.Time.GetUtcNow() + WriteTimeout).UtcDateTime;
+        DateTime deadline = (runner.Mailbox.Time.GetUtcNow() + WriteTimeout).UtcDateTime;
         try
         {
             await new ServedNodes.ServedNodesClient(route.Invoker).WriteAsync(command.ToRequest(), null, deadline, route.StreamsEnd);
@@ -121,33 +125,33 @@ internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, Sto
     private async Task ReportAsync(LeaderRoute route)
     {
         var reports = Channel.CreateUnbounded<ServedNodeChanges>();
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.StreamsEnd, reactor.Stopping);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.StreamsEnd, runner.Stopping);
         _link = (reports.Writer, end);
         try
         {
             using AsyncDuplexStreamingCall<ServedNodeChanges, ServedNodeChangesResponse> call = new ServedNodes.ServedNodesClient(
                 route.Invoker
             ).Report(cancellationToken: end.Token);
-            reactor.Step(core.OnLinkOpened);
-            _ = SendReportsAsync(reports.Reader, call.RequestStream);
+            runner.Step(machine.OnLinkOpened);
+            runner.Mailbox.Observe(SendReportsAsync(reports.Reader, call.RequestStream));
             while (await call.ResponseStream.MoveNext(end.Token))
             {
-                reactor.Step(now => core.OnLinkResponse(call.ResponseStream.Current, writer.Committed.Index, now));
+                runner.Step(now => machine.OnLinkResponse(call.ResponseStream.Current, writer.Committed.Index, now));
             }
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
             route.ServesAllNodes = true;
-            reactor.Step(_ => core.OnLinkRejected());
+            runner.Step(_ => machine.OnLinkRejected());
         }
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {
-            // The core closes the sessions if no later link succeeds in time.
+            // The machine closes the sessions if no later link succeeds in time.
         }
 
         _link = null;
         reports.Writer.Complete();
-        reactor.Step(_ => core.OnLinkClosed());
+        runner.Step(_ => machine.OnLinkClosed());
     }
 
     private static async Task SendReportsAsync(ChannelReader<ServedNodeChanges> reports, IClientStreamWriter<ServedNodeChanges> stream)

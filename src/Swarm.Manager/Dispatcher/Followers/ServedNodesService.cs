@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service with which the leader receives what followers know about their nodes. Thread-safe.</summary>
-internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, DispatcherCore core, string managerNodeId)
+internal sealed class ServedNodesService(StoreWriter writer, LeaderMachineRunner runner, DispatcherMachine machine, string managerNodeId)
     : ServedNodes.ServedNodesBase
 {
     public override Task Report(
@@ -17,15 +17,15 @@ internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, Di
     )
     {
         string managerId = context.GetCaller().NodeId;
-        return reactor.ServeAsync(
+        return runner.ServeAsync(
             responseStream,
             (stream, now) =>
             {
-                core.OpenLink(stream, managerId, now);
-                _ = reactor.ReadAsync(
+                machine.OpenLink(stream, managerId, now);
+                _ = runner.ReadAsync(
                     stream,
                     requestStream,
-                    (r, time) => core.OnReport(stream, r, writer.Committed.Index, time),
+                    (r, time) => machine.OnReport(stream, r, writer.Committed.Index, time),
                     context.CancellationToken
                 );
             },

@@ -174,7 +174,7 @@ internal sealed class NodeDirectory
     {
         foreach (long stream in _links.Keys.Where(static number => number != OwnLink))
         {
-            _outputs.Close(stream, ReactorErrors.NotLeader());
+            _outputs.Close(stream, LeaderErrors.NotLeader());
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             Register(session, now);
         }
 
-        CloseStream(session, ReactorErrors.MustDisconnect());
+        CloseStream(session, LeaderErrors.MustDisconnect());
         session.IsRestarting = false;
         session.IsReported = false;
         session.MayHaveEnded = false;
@@ -101,7 +101,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         if (!_byNode.TryGetValue(nodeId, out NodeSession? session) || session.Id.Length == 0)
         {
-            throw ReactorErrors.NotRegistered();
+            throw LeaderErrors.NotRegistered();
         }
 
         return session.Id == sessionId ? session : throw new SwarmException(SwarmErrorCode.InvalidArgument, "session invalid");
@@ -124,7 +124,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     public NodeSession End(string nodeId)
     {
         NodeSession session = GetOrAdd(nodeId);
-        CloseStream(session, ReactorErrors.MustDisconnect());
+        CloseStream(session, LeaderErrors.MustDisconnect());
         session.Id = "";
         session.Description = null;
         return session;
@@ -139,7 +139,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             return null;
         }
 
-        CloseStream(session, ReactorErrors.MustDisconnect());
+        CloseStream(session, LeaderErrors.MustDisconnect());
         return session;
     }
 
@@ -148,8 +148,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         if (_byNode.Remove(nodeId, out NodeSession? session))
         {
-            CompleteAnnouncements(session, ReactorErrors.NotRegistered());
-            CloseStream(session, ReactorErrors.MustDisconnect());
+            CompleteAnnouncements(session, LeaderErrors.NotRegistered());
+            CloseStream(session, LeaderErrors.MustDisconnect());
         }
     }
 

@@ -80,7 +80,7 @@ internal sealed class DefaultNetworks : IController
         }
     }
 
-    // A cluster of an older version can already have a network with this name.
+    // A cluster that SwarmKit created can already have a network with this name.
     private static void Add(IStoreTransaction tx, NetworkSpec spec)
     {
         if (tx.GetByName<Network>(spec.Annotations.Name) is null)

@@ -18,9 +18,9 @@ internal sealed class NetworkKeyManager : IStartable
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly NetworkKeyCore _core = new(RotationInterval, RetryDelay);
+    private readonly NetworkKeyMachine _machine = new(RotationInterval, RetryDelay);
     private readonly CertificateIssuer _issuer;
-    private readonly Reactor _reactor;
+    private readonly LeaderMachineRunner _runner;
 
     /// <summary>Creates the key manager. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -30,17 +30,17 @@ internal sealed class NetworkKeyManager : IStartable
     public NetworkKeyManager(StoreWriter writer, CertificateIssuer issuer, Mailbox mailbox, ILogger logger)
     {
         _issuer = issuer;
-        _reactor = new Reactor(writer, mailbox, _core, logger, change => Write((NetworkKeyChange)change));
+        _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, change => Write((NetworkKeyChange)change));
     }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start() => _runner.Start();
 
-    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     private void Write(NetworkKeyChange change)
     {
         IReadOnlyList<ByteString> secrets = NetworkKeyRing.CreateSecrets(_issuer.CreateTokenSecret);
-        _reactor.Post("network.keys", tx => change.Apply(tx, secrets), (error, now) => _core.OnWritten(error is null, now));
+        _runner.Post("network.keys", tx => change.Apply(tx, secrets), (error, now) => _machine.OnWritten(error is null, now));
     }
 }

@@ -24,7 +24,7 @@ internal sealed partial class NodeRequestsService
     )
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
             if (
                 !await requestStream.MoveNext(context.CancellationToken)
@@ -34,7 +34,7 @@ internal sealed partial class NodeRequestsService
                 throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
             }
 
-            _reactor.StepOrThrow(_ => _core.ConnectExec(call.Id!, nodeId));
+            _runner.StepOrThrow(_ => _machine.ConnectExec(call.Id!, nodeId));
             await call.ServeNodeAsync(requestStream, responseStream, context.CancellationToken);
         });
     }
@@ -47,7 +47,7 @@ internal sealed partial class NodeRequestsService
     {
         ICallerIdentity caller = context.GetCaller();
         CancellationToken client = context.CancellationToken;
-        return _reactor.Mailbox.RunAsync(async () =>
+        return _runner.Mailbox.RunAsync(async () =>
         {
             if (!await requests.MoveNext(client) || requests.Current.Nodes is not { } nodes)
             {
@@ -66,7 +66,7 @@ internal sealed partial class NodeRequestsService
     }
 
     internal Task ListImagesAsync(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> results, CancellationToken client) =>
-        _reactor.Mailbox.RunAsync(() =>
+        _runner.Mailbox.RunAsync(() =>
             UseImagesAsync(request.Nodes, new NodeImagesRequest { List = request }, results, static _ => Task.CompletedTask, client)
         );
 
@@ -79,7 +79,7 @@ internal sealed partial class NodeRequestsService
 
         LogImages(_logger, Describe(context.GetCaller()), $"removes image {request.Name} from nodes");
         CancellationToken client = context.CancellationToken;
-        return _reactor.Mailbox.RunAsync(() =>
+        return _runner.Mailbox.RunAsync(() =>
             UseImagesAsync(request.Nodes, new NodeImagesRequest { Remove = request }, results, static _ => Task.CompletedTask, client)
         );
     }
@@ -107,7 +107,7 @@ internal sealed partial class NodeRequestsService
         var calls = new List<NodeImagesCall>();
         try
         {
-            foreach (Node node in _reactor.Step(_ => _core.SelectImageNodes(nodes)))
+            foreach (Node node in _runner.Step(_ => _machine.SelectImageNodes(nodes)))
             {
                 calls.Add(StartRequest(node));
             }
@@ -134,7 +134,7 @@ internal sealed partial class NodeRequestsService
         var call = new NodeImagesCall(node.Id);
         try
         {
-            call.Id = _reactor.Step(now => _core.StartImages(node, now));
+            call.Id = _runner.Step(now => _machine.StartImages(node, now));
             _images.Add(call.Id, call);
         }
         catch (SwarmException e)
@@ -151,7 +151,7 @@ internal sealed partial class NodeRequestsService
         if (call.Id is { } id)
         {
             _images.Remove(id);
-            _reactor.Step(_ => _core.EndExec(id));
+            _runner.Step(_ => _machine.EndExec(id));
         }
     }
 
@@ -186,7 +186,7 @@ internal sealed partial class NodeRequestsService
     {
         foreach (NodeImagesCall call in calls)
         {
-            await call.SendAsync(request, NodeRequestOptions.ImageStallTimeout, _reactor.Mailbox.Time);
+            await call.SendAsync(request, NodeRequestOptions.ImageStallTimeout, _runner.Mailbox.Time);
         }
     }
 

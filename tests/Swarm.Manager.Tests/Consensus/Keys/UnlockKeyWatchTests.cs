@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
@@ -17,7 +18,7 @@ public sealed class UnlockKeyWatchTests : IDisposable
     private readonly ManagerKeys _keys;
     private readonly List<UnlockKeyChange> _changes = [];
     private readonly ListLogger _log = new();
-    private readonly ThreadPoolMailbox _mailbox = new("keys", TimeProvider.System);
+    private readonly Mailbox _mailbox = new ThreadPoolMailboxFactory().Create("keys");
     private readonly SemaphoreSlim _changed = new(0);
     private bool _reject;
 

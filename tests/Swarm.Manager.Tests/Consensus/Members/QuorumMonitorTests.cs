@@ -30,7 +30,7 @@ public sealed class QuorumMonitorTests
         }
 
         _manager = manager.Start(new SimulationLoop(1));
-        _monitor = new QuorumMonitor(_manager.Consensus, _manager.Writer, _manager.Host.Time, _log);
+        _monitor = new QuorumMonitor(_manager.Consensus, _manager.Writer, _manager.Host.Create("quorum"), _log);
     }
 
     [Fact]

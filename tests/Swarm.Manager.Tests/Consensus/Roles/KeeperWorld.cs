@@ -11,7 +11,7 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Manager.Tests.Roles;
 
 /// <summary>
-/// A model of a cluster around <see cref="ManagerKeeperCore"/>. The Raft group follows the desired roles, with one step in each second. The
+/// A model of a cluster around <see cref="ManagerKeeperMachine"/>. The Raft group follows the desired roles, with one step in each second. The
 /// model checks the safety rules for each change.
 /// </summary>
 internal sealed class KeeperWorld(int wanted)
@@ -27,7 +27,7 @@ internal sealed class KeeperWorld(int wanted)
 
     public TestState State { get; } = new();
 
-    public ManagerKeeperCore Core { get; private set; } = new(wanted, "");
+    public ManagerKeeperMachine Machine { get; private set; } = new(wanted, "");
 
     public string Leader { get; private set; } = "";
 
@@ -107,11 +107,11 @@ internal sealed class KeeperWorld(int wanted)
     /// <summary>Starts a leadership term. Another manager has its own state machine.</summary>
     public void Elect(string id)
     {
-        Core.StopLeading();
-        (Core, Leader, _members, _observedSince) = (id == Leader ? Core : new ManagerKeeperCore(wanted, id), id, [], State.Now);
-        Core.OnChanges(State.View, State.TakeChanges(), State.Now);
-        Core.OnMembers(_members, State.Now);
-        Core.StartLeading(State.View, State.Now);
+        Machine.StopLeading();
+        (Machine, Leader, _members, _observedSince) = (id == Leader ? Machine : new ManagerKeeperMachine(wanted, id), id, [], State.Now);
+        Machine.OnChanges(State.View, State.TakeChanges(), State.Now);
+        Machine.OnMembers(_members, State.Now);
+        Machine.StartLeading(State.View, State.Now);
     }
 
     /// <summary>Lets time pass in which the leader does not run.</summary>
@@ -132,7 +132,7 @@ internal sealed class KeeperWorld(int wanted)
                 Elect(_group.First(m => m.Value && IsOn(m.Key)).Key);
             }
 
-            Core.OnChanges(State.View, State.TakeChanges(), State.Now);
+            Machine.OnChanges(State.View, State.TakeChanges(), State.Now);
             ManagerMember[] members =
             [
                 .. _group.Select(m => new ManagerMember(
@@ -149,15 +149,15 @@ internal sealed class KeeperWorld(int wanted)
             ];
             if (!members.SequenceEqual(_members))
             {
-                Core.OnMembers(_members = members, State.Now);
+                Machine.OnMembers(_members = members, State.Now);
             }
 
-            if (Core.NextTimer <= State.Now)
+            if (Machine.NextTimer <= State.Now)
             {
-                Core.OnTimer(State.Now);
+                Machine.OnTimer(State.Now);
             }
 
-            Execute(Core.Outputs.Take());
+            Execute(Machine.Outputs.Take());
         }
     }
 
@@ -190,7 +190,7 @@ internal sealed class KeeperWorld(int wanted)
         }
     }
 
-    private void Execute(IReadOnlyList<ReactorOutput> outputs)
+    private void Execute(IReadOnlyList<MachineOutput> outputs)
     {
         Reports.AddRange(outputs.OfType<TooFewManagers>());
         if (outputs.OfType<ManagerChange>().SingleOrDefault() is not { } change)
@@ -210,8 +210,8 @@ internal sealed class KeeperWorld(int wanted)
             }
         }
 
-        Core.OnChanges(State.View, State.TakeChanges(), State.Now);
-        Core.OnWritten(change, isApplied, State.Now);
+        Machine.OnChanges(State.View, State.TakeChanges(), State.Now);
+        Machine.OnWritten(change, isApplied, State.Now);
     }
 
     private void CheckSafety(ManagerChange change)
@@ -243,9 +243,9 @@ internal sealed class KeeperWorld(int wanted)
                 ManagerChangeKind.Promote => IsOn(id)
                     && change.Node.Spec.Availability != NodeSpec.Types.Availability.Drain
                     && (voters < wanted || (voters == wanted && allAreOn)),
-                _ when IsOn(id) => allAreOn && (voters > wanted || voters % 2 == 0) && observed >= ManagerKeeperCore.ChangeDelay,
+                _ when IsOn(id) => allAreOn && (voters > wanted || voters % 2 == 0) && observed >= ManagerKeeperMachine.ChangeDelay,
                 _ => isReplaced
-                    || (State.Now - _offSince[id] >= ManagerKeeperCore.ChangeDelay && observed >= ManagerKeeperCore.ChangeDelay),
+                    || (State.Now - _offSince[id] >= ManagerKeeperMachine.ChangeDelay && observed >= ManagerKeeperMachine.ChangeDelay),
             },
             $"{change.Kind} {id} with the voters {Voters}: {change.Reason}"
         );

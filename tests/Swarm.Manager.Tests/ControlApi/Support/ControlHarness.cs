@@ -19,7 +19,7 @@ internal sealed class ControlHarness : IDisposable
 
     private ControlHarness(ControlServiceOptions? options)
     {
-        var mailbox = new ThreadPoolMailbox("store", Time);
+        var mailbox = new ThreadPoolMailboxFactory(Time).Create("store");
         _proposer = new LocalProposer(mailbox);
         _writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
         Issuer = new SimulatedCertificateIssuer(new SeededRandom(7));

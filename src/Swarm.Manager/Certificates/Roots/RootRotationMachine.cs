@@ -1,0 +1,364 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
+using Swarm.Store;
+using Issuance = Swarm.Api.IssuanceStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The deterministic state machine that leads a change of the root certificate to its end. It requests a new certificate from each node, a
+/// few nodes at a time. When all nodes that are available have one, the new root replaces the former root. Nodes that are not available
+/// delay this only for a short time. Everything is derived from the cluster state, so the next leader can continue after any write. Not
+/// thread-safe.
+/// </summary>
+internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer issuer) : ILeaderMachine
+{
+    /// <summary>The maximum number of nodes that are asked at the same time, as in SwarmKit.</summary>
+    public const int MaxRequests = 30;
+
+    /// <summary>The time between two groups of requests, as in SwarmKit.</summary>
+    public static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(3);
+
+    // A node reports its new certificate only with its next session. Until then, it must not be asked again.
+    private static readonly TimeSpan RepeatDelay = TimeSpan.FromMinutes(1);
+
+    // The nodes that have no certificate of the new root yet.
+    private readonly SortedSet<string> _waiting = new(StringComparer.Ordinal);
+
+    // Node → the time since when it is not available. Starts again with each leader.
+    private readonly Dictionary<string, DateTimeOffset> _offline = new(StringComparer.Ordinal);
+
+    // Node → the time from which it can be asked again.
+    private readonly Dictionary<string, DateTimeOffset> _repeat = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _managers = new(StringComparer.Ordinal);
+
+    // A check reads only the nodes that have changed, or whose timer has expired. The other two sets keep the results.
+    private readonly SortedSet<string> _changed = new(StringComparer.Ordinal);
+    private readonly TimerQueue<string> _timers = new();
+    private readonly SortedSet<string> _requests = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _delaying = new(StringComparer.Ordinal);
+
+    // The nodes that did not trust the current root when all nodes were last read.
+    private readonly Queue<string> _distrusting = new();
+    private IStoreReader? _view;
+    private ByteString _newRoot = ByteString.Empty;
+    private CertificateAuthorityInfo? _authority;
+    private DateTimeOffset? _due;
+    private DateTimeOffset _nextRequest;
+    private bool _isLeader;
+    private bool _isWriting;
+
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Cluster, ObjectKind.Node];
+
+    public DateTimeOffset? NextTimer => _isWriting ? null : _due;
+
+    /// <summary>The reason why the new root certificate cannot be used. Empty if there is no such problem.</summary>
+    public string Problem { get; private set; } = "";
+
+    public MachineOutputs Outputs { get; } = new();
+
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _isLeader = true;
+        _view = view;
+        _nextRequest = now;
+        ReadCluster();
+        Check(now);
+    }
+
+    public void StopLeading()
+    {
+        _isLeader = false;
+        _isWriting = false;
+        _due = null;
+        _authority = null;
+        Outputs.Clear();
+        _newRoot = ByteString.Empty;
+        Problem = "";
+        _offline.Clear();
+        ClearNodes();
+    }
+
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        _view = view;
+        if (!_isLeader)
+        {
+            return;
+        }
+
+        foreach (StoreChange change in changes)
+        {
+            if (change.New is Node node)
+            {
+                ReadNode(node);
+            }
+            else if (change is { New: null, Old: Node gone })
+            {
+                Remove(gone.Id);
+            }
+        }
+
+        ReadCluster();
+        Check(now);
+    }
+
+    public void OnTimer(DateTimeOffset now)
+    {
+        if (_due <= now)
+        {
+            Check(now);
+        }
+    }
+
+    /// <summary>Processes the managers that can be reached. The change always waits for them, because other managers call them.</summary>
+    public void OnManagers(IEnumerable<string> nodeIds, DateTimeOffset now)
+    {
+        _changed.UnionWith(_managers.Where(_waiting.Contains));
+        _managers.Clear();
+        _managers.UnionWith(nodeIds);
+        _changed.UnionWith(_managers.Where(_waiting.Contains));
+        Check(now);
+    }
+
+    /// <summary>Processes the result of a write.</summary>
+    /// <param name="isWritten">False if the write failed.</param>
+    /// <param name="now">The current time.</param>
+    public void OnWritten(bool isWritten, DateTimeOffset now)
+    {
+        if (_isWriting)
+        {
+            _isWriting = false;
+            if (isWritten)
+            {
+                Check(now);
+            }
+            else
+            {
+                _due = now + options.RetryDelay;
+            }
+        }
+    }
+
+    private static bool CanRequest(Node node) =>
+        node.Certificate is { } certificate && certificate.Status?.State is not (Issuance.Renew or Issuance.Pending or Issuance.Rotate);
+
+    private static bool Trusts(Node node, ByteString root) =>
+        node.Description?.TlsInfo is { } tls && PemCertificates.Normalize(tls.TrustRoot).Equals(root);
+
+    private void ClearNodes()
+    {
+        _waiting.Clear();
+        _repeat.Clear();
+        _changed.Clear();
+        _timers.Clear();
+        _requests.Clear();
+        _delaying.Clear();
+        _distrusting.Clear();
+    }
+
+    private void ReadCluster()
+    {
+        ByteString root = _view!.All<Cluster>().FirstOrDefault()?.RootCa?.RootRotation?.CaCert ?? ByteString.Empty;
+        if (root.Equals(_newRoot))
+        {
+            return;
+        }
+
+        _newRoot = root;
+        _authority = null;
+        Problem = "";
+        ClearNodes();
+        if (root.IsEmpty)
+        {
+            return;
+        }
+
+        try
+        {
+            _authority = issuer.ReadAuthority(root);
+        }
+        catch (SwarmException e)
+        {
+            // A manager of another kind started this change.
+            Problem = e.Message;
+            return;
+        }
+
+        foreach (Node node in _view.All<Node>())
+        {
+            ReadNode(node);
+        }
+    }
+
+    private void ReadNode(Node node)
+    {
+        if (_authority is null || _authority.IsIssuerOf(node))
+        {
+            Remove(node.Id);
+        }
+        else
+        {
+            _waiting.Add(node.Id);
+            _changed.Add(node.Id);
+        }
+    }
+
+    private void Remove(string nodeId)
+    {
+        _waiting.Remove(nodeId);
+        _offline.Remove(nodeId);
+        _repeat.Remove(nodeId);
+        _changed.Remove(nodeId);
+        ClearResult(nodeId);
+    }
+
+    private void ClearResult(string nodeId)
+    {
+        _timers.Cancel(nodeId);
+        _requests.Remove(nodeId);
+        _delaying.Remove(nodeId);
+    }
+
+    private void Check(DateTimeOffset now)
+    {
+        if (!_isLeader || _isWriting || _view is null)
+        {
+            return;
+        }
+
+        _due = null;
+        if (_authority is null)
+        {
+            if (_newRoot.IsEmpty && FormerRoots.Exist(_view) && IsCurrentRootTrusted(now))
+            {
+                Write(new RootRotationOutput.Forget());
+            }
+
+            return;
+        }
+
+        while (_timers.TryTakeDue(now, out string nodeId))
+        {
+            _changed.Add(nodeId);
+        }
+
+        foreach (Node node in _changed.Select(_view.Get<Node>).OfType<Node>())
+        {
+            CheckNode(node, now);
+        }
+
+        _changed.Clear();
+        _due = _timers.Next;
+        if (_requests.Count > 0 && now >= _nextRequest)
+        {
+            _nextRequest = now + RequestInterval;
+            string[] next = [.. _requests.Take(MaxRequests)];
+            Array.ForEach(next, id => _repeat[id] = now + RepeatDelay);
+            _changed.UnionWith(next);
+            Write(new RootRotationOutput.Request(next));
+        }
+        else if (_requests.Count > 0)
+        {
+            _due = TimerQueue.Earliest(_due, _nextRequest);
+        }
+        else if (_delaying.Count == 0)
+        {
+            // All remaining nodes are requested to renew their certificates. They read this when they return.
+            Write(new RootRotationOutput.Finish(_newRoot, _waiting.Count));
+        }
+    }
+
+    private void CheckNode(Node node, DateTimeOffset now)
+    {
+        ClearResult(node.Id);
+        if (!IsOffline(node, now))
+        {
+            _delaying.Add(node.Id);
+        }
+
+        if (!CanRequest(node))
+        {
+            return;
+        }
+
+        if (_repeat.TryGetValue(node.Id, out DateTimeOffset repeat) && now < repeat)
+        {
+            _delaying.Add(node.Id);
+            _timers.SetEarlier(node.Id, repeat);
+        }
+        else
+        {
+            _requests.Add(node.Id);
+        }
+    }
+
+    private bool IsOffline(Node node, DateTimeOffset now)
+    {
+        if (node.Status?.State == NodeStatus.Types.State.Ready || _managers.Contains(node.Id))
+        {
+            _offline.Remove(node.Id);
+            return false;
+        }
+
+        _offline.TryAdd(node.Id, now);
+        DateTimeOffset end = _offline[node.Id] + options.RootRotationPatience;
+        if (now >= end)
+        {
+            return true;
+        }
+
+        _timers.SetEarlier(node.Id, end);
+        return false;
+    }
+
+    private bool IsCurrentRootTrusted(DateTimeOffset now)
+    {
+        ByteString root = PemCertificates.Normalize(_view!.All<Cluster>().FirstOrDefault()?.RootCa?.CaCert ?? ByteString.Empty);
+        while (_distrusting.TryPeek(out string? id) && (_view.Get<Node>(id) is not { } known || Trusts(known, root)))
+        {
+            _distrusting.Dequeue();
+        }
+
+        if (root.IsEmpty || _distrusting.Count > 0 || !ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now))
+        {
+            return false;
+        }
+
+        foreach (Node node in _view.All<Node>().Where(n => !Trusts(n, root)))
+        {
+            _distrusting.Enqueue(node.Id);
+        }
+
+        return _distrusting.Count == 0;
+    }
+
+    // Only the last decision of a step is written.
+    private void Write(RootRotationOutput output)
+    {
+        _isWriting = true;
+        Outputs.Clear();
+        Outputs.Add(output);
+    }
+}
+
+/// <summary>A write that <see cref="RootRotationMachine"/> requests. <see cref="RootRotationManager"/> executes it.</summary>
+internal abstract record RootRotationOutput : MachineOutput
+{
+    /// <summary>Request new certificates from nodes.</summary>
+    public sealed record Request(IReadOnlyList<string> NodeIds) : RootRotationOutput;
+
+    /// <summary>Replace the root certificate of the cluster with the new one, and the join tokens.</summary>
+    /// <param name="NewRoot">The new root certificate. If the cluster has another one since then, the write does nothing.</param>
+    /// <param name="Offline">The number of nodes that trust only the former root.</param>
+    public sealed record Finish(ByteString NewRoot, int Offline) : RootRotationOutput;
+
+    /// <summary>Remove the cross certificates, because all nodes trust the current root.</summary>
+    public sealed record Forget : RootRotationOutput;
+}

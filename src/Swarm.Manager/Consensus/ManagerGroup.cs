@@ -1,0 +1,164 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager.Internal;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The managers of the cluster, from the view of one of them. It forwards calls to the leader, promotes and demotes managers, and applies
+/// the settings of the cluster to the log. Thread-safe.
+/// </summary>
+#pragma warning disable CA1001 // StartStopList disposes the parts of this class.
+internal sealed class ManagerGroup : IOtherManagers
+#pragma warning restore CA1001
+{
+    private readonly ManagerConsensus _consensus;
+    private readonly LeaderForwarding _forwarding;
+    private readonly ManagerMembership _membership;
+    private readonly string _address;
+    private ulong _otherLeader;
+
+    public ManagerGroup(ManagerConsensus consensus, ManagerContext context)
+    {
+        _consensus = consensus;
+        _address = context.Options.AdvertiseAddress;
+        ILogger logger = context.CreateLogger<SwarmManager>();
+var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, context.Writer, consensus.Proposer);
+consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
+_membership = CreateMembership(context, logger);
+_forwarding = new LeaderForwarding(leaders, consensus.Connector, context.CreateMailbox("forwarding"), consensus.Options.Forwarding, context.CreateLogger<LeaderForwarding>());
+
+var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, context.CreateMailbox("roster"), logger);
+_forwarding.GetQuorumAdvice = () => statuses.QuorumAdvice;
+context.Parts.Add(statuses.Start, statuses.DisposeAsync);
+
+var search = new ManagerSearch(consensus, _address, context.CreateMailbox("manager-search"), logger);
+context.Parts.Add(search.Start, search.DisposeAsync);
+context.Parts.Add(static () => { }, _forwarding.DisposeAsync);
+AddSettingWatches(context);
+AddRoleManager(context);
+}
+
+    
+
+    public IManagerMembership Membership => _membership;
+
+    
+
+    public ILeaderRoutes Leaders => _forwarding;
+
+    /// <summary>Gets whether this manager is the leader, or knows the leader.</summary>
+    public bool HasLeader => _forwarding.HasLeader;
+
+    public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
+
+    /// <summary>Gets whether the log works. If it has failed, this manager must stop.</summary>
+    public bool IsWorking => _consensus.Proposer.Failure is null;
+
+    /// <summary>Sets an action to run if the log fails. It must return immediately.</summary>
+    public void OnFailure(Action action) => _consensus.Proposer.HasFailed += (_, _) => action();
+
+    public void OnStarted() => _consensus.OnStarted();
+
+    /// <summary>Waits until this manager can vote. A new manager must first receive the log.</summary>
+    public async Task WaitForVoteAsync(CancellationToken cancellationToken)
+    {
+        var canVote = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        void OnMembersChanged(object? sender, EventArgs e)
+        {
+            if (_consensus.Node.Members.Voters.Contains(_consensus.RaftId))
+            {
+                canVote.TrySetResult();
+            }
+        }
+
+        _consensus.Members.Changed += OnMembersChanged;
+        try
+        {
+            OnMembersChanged(null, EventArgs.Empty);
+            using (cancellationToken.Register(() => canVote.TrySetCanceled(cancellationToken)))
+            {
+                await canVote.Task;
+            }
+        }
+        finally
+        {
+            _consensus.Members.Changed -= OnMembersChanged;
+        }
+    }
+
+    public async Task<string?> FindEndedLeaderAsync() =>
+        _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasEndedAsync(former.Id)
+            ? former.NodeId
+            : null;
+
+    public async Task<bool> HasEndedAsync(string nodeId) =>
+        _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasEndedAsync(member.RaftId);
+
+    public async Task<bool> HasLostQuorumAsync()
+    {
+        ulong[] voters = [.. _consensus.Node.Members.Voters];
+        Task<bool>[] checks = [.. voters.Where(id => id != _consensus.RaftId).Select(_consensus.Transport.HasEndedAsync)];
+        int running = voters.Length;
+        foreach (Task<bool> check in checks)
+        {
+            running -= await check ? 1 : 0;
+        }
+
+        return running <= voters.Length / 2;
+    }
+
+    /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
+    public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
+
+    /// <summary>Wraps the services that only the leader executes. If this manager is not the leader, calls go to the leader.</summary>
+    public IReadOnlyList<ServerServiceDefinition> ForwardToLeader(SecuredServices services) =>
+        [
+            .. services.Select(_forwarding.Wrap),
+            _forwarding.Wrap(RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))),
+        ];
+
+    /// <summary>Adds the services that only other managers use.</summary>
+    public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>
+        [
+            .. localServices,
+            .. _consensus.Bind(),
+            Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address)),
+        ];
+
+    private ManagerMembership CreateMembership(ManagerContext context, ILogger logger) =>
+new(context.Writer, _consensus.Node, _consensus.Members, _consensus.Connector, context.CreateMailbox("managers"), context.Random.NextUInt64())
+{
+Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
+};
+
+private void AddSettingWatches(ManagerContext context)
+{
+ILogger logger = context.CreateLogger<UnlockKeyWatch>();
+var unlockKey = new UnlockKeyWatch(context.Writer.Feed, _consensus.Keys, context.CreateMailbox("unlock-key"), _consensus.OnUnlockKey, logger);
+context.Parts.Add(unlockKey.Start, unlockKey.DisposeAsync);
+
+var raftConfig = new RaftConfigWatch(context.Writer.Feed, context.CreateMailbox("raft-config"), _consensus.OnRaftConfig);
+context.Parts.Add(raftConfig.Start, raftConfig.DisposeAsync);
+}
+
+private void AddRoleManager(ManagerContext context)
+{
+ILogger logger = context.CreateLogger<RoleManager>();
+var roles = new RoleManager(context.Writer, _membership, _consensus.Members, context.CreateMailbox("roles"), logger) { LostManagers = _consensus.LostManagers };
+context.Parts.Add(roles.Start, roles.DisposeAsync);
+}
+
+private void OnLeaderChanged(object? sender, EventArgs e)
+    {
+        ulong leader = _consensus.Node.Leader;
+        if (leader != 0 && leader != _consensus.RaftId)
+        {
+            Volatile.Write(ref _otherLeader, leader);
+        }
+    }
+}

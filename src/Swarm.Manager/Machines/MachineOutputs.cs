@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>Collects the outputs of a state machine, in order. Not thread-safe.</summary>
+internal class MachineOutputs
+{
+    private List<MachineOutput> _outputs = [];
+
+    public void Add(MachineOutput output) => _outputs.Add(output);
+
+    /// <summary>Writes a message to a stream. Each stream has at most one message in flight.</summary>
+    public void Send<T>(long stream, T message) => Add(new MachineOutput.Send<T>(stream, message));
+
+    /// <summary>Closes a stream. A null error means success. Each stream gets a copy of the error, because each of them throws it.</summary>
+    public void Close(long stream, SwarmException? error) =>
+        Add(new MachineOutput.CloseStream(stream, error is null ? null : new SwarmException(error.Code, error.Message)));
+
+    /// <summary>Responds to a call that waits. A null error means success.</summary>
+    public void Respond(long request, SwarmException? error, object? response = null) =>
+        Add(new MachineOutput.Respond(request, error, response));
+
+    /// <summary>Discards the outputs that were not taken.</summary>
+    public void Clear() => _outputs.Clear();
+
+    /// <summary>Returns the outputs since the last call, and clears the list.</summary>
+    public IReadOnlyList<MachineOutput> Take()
+    {
+        if (_outputs.Count == 0)
+        {
+            return [];
+        }
+
+        List<MachineOutput> taken = _outputs;
+        _outputs = [];
+        return taken;
+    }
+}
+
+/// <summary>
+/// An output of a state machine. <see cref="LeaderMachineRunner"/> executes the kinds in this record. The service of the state machine executes all
+/// other kinds.
+/// </summary>
+internal abstract record MachineOutput
+{
+    /// <summary>Write a message to a stream, then report that it was written.</summary>
+    public abstract record Send(long Stream) : MachineOutput
+    {
+        public abstract object Content { get; }
+    }
+
+    /// <inheritdoc cref="Send"/>
+    public sealed record Send<T>(long Stream, T Message) : Send(Stream)
+    {
+        public override object Content => Message!;
+    }
+
+    /// <summary>Close a stream after all sent messages.</summary>
+    public sealed record CloseStream(long Stream, SwarmException? Reason) : MachineOutput;
+
+    /// <summary>Respond to a call. Without an error and a response, the caller receives an empty message.</summary>
+    public sealed record Respond(long Request, SwarmException? Error, object? Response = null) : MachineOutput;
+}

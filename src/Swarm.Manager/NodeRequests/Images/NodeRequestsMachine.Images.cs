@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <content>Selects the nodes that load, list or remove images, and sends the requests to them.</content>
+internal sealed partial class NodeRequestsMachine
+{
+    private const string ImagesStoppedText = "the managers have a new leader, so the request was not completed. Repeat it";
+
+    /// <summary>Finds the nodes whose images a client wants to use.</summary>
+    /// <param name="selection">The ids of the nodes. Null or empty for all nodes that run containers.</param>
+    /// <returns>The nodes, also those that are not connected.</returns>
+    /// <exception cref="SwarmException">This manager is not the leader, or a node does not exist.</exception>
+    public IReadOnlyList<Node> SelectImageNodes(ImageNodes? selection)
+    {
+        IStoreReader view = _view ?? throw NotLeading;
+        return selection is { NodeIds.Count: > 0 }
+            ?
+            [
+                .. selection
+                    .NodeIds.Distinct(StringComparer.Ordinal)
+                    .Select(id => view.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found")),
+            ]
+            : [.. view.All<Node>().Where(RunsContainers)];
+    }
+
+    /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectExec"/>.</summary>
+    /// <returns>The id of the request. Call <see cref="EndExec"/> when the request ends.</returns>
+    /// <exception cref="SwarmException">The node cannot execute the request now.</exception>
+    public string StartImages(Node node, DateTimeOffset now)
+    {
+        _ = _view ?? throw NotLeading;
+
+        // The client shows the name of the node before each error.
+        if (!RunsContainers(node))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node has no images, because it does not run containers");
+        }
+
+        return _nodes.ContainsKey(node.Id) || node.Status?.State == Api.NodeStatus.Types.State.Ready
+            ? Start(new ExecCall(ids.NewId(), node.Id) { IsForImages = true }, now)
+            : throw new SwarmException(
+                SwarmErrorCode.Unavailable,
+                "the node is not connected. Repeat the request for this node when it is READY again"
+            );
+    }
+
+    private static SwarmException CreateImagesError(bool isUnsupported) =>
+        isUnsupported
+            ? new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the node does not support this. It is a Docker Engine in swarm mode, or runs an older version of this software. On this node "
+                    + "itself, use 'docker load', 'docker images' and 'docker rmi'"
+            )
+            : new SwarmException(SwarmErrorCode.Unavailable, "the node does not respond. Try again later");
+
+    // Docker Engines list no runtimes. They always run containers. A node that has not described itself yet can run containers, too.
+    private static bool RunsContainers(Node node)
+    {
+        string[] runtimes =
+        [
+            .. (node.Description?.Engine?.Plugins ?? []).Where(static p => p.Type == RuntimeNames.PluginType).Select(static p => p.Name),
+        ];
+        return runtimes.Length == 0 || runtimes.Contains(RuntimeNames.Docker);
+    }
+}

@@ -1,0 +1,206 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <content>Collects the measurements of the nodes, and sends them to readers. Without readers, the nodes do not measure.</content>
+internal sealed partial class NodeRequestsMachine
+{
+    private readonly TimerQueue<long> _usageReports = new();
+    private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
+
+    // The last report of each node, with the time when it arrived.
+    private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks)> _measurements = new(
+        StringComparer.Ordinal
+    );
+
+    // A slow node may miss a few reports before its tasks disappear from the reports to readers.
+    private TimeSpan MaxAge => (3 * options.UsageInterval) + options.NodeConnectTimeout;
+
+    /// <summary>A client reads the measurements of tasks.</summary>
+    /// <param name="stream">The number of the reader's stream.</param>
+    /// <param name="request">Selects the tasks.</param>
+    /// <param name="now">The current time.</param>
+    public void ReadUsage(long stream, ReadUsageRequest request, DateTimeOffset now)
+    {
+        if (_view is null)
+        {
+            Outputs.Close(stream, NotLeading);
+            return;
+        }
+
+        if (_usageReaders.Count >= options.MaxUsageReaders)
+        {
+            Outputs.Close(
+                stream,
+                new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again"
+                )
+            );
+            return;
+        }
+
+        _usageReaders.Add(stream, new UsageReader(request));
+        if (_usageReaders.Count == 1)
+        {
+            UpdateMeasuring();
+        }
+
+        // The first report waits for all nodes, but not longer than this.
+        _usageReports.Set(stream, now + options.NodeConnectTimeout);
+        SendFirstReports(now);
+    }
+
+    /// <summary>Processes the measurements of a node.</summary>
+    /// <param name="nodeId">The node id in the caller's certificate.</param>
+    /// <param name="tasks">The measurements.</param>
+    /// <param name="now">The current time.</param>
+    /// <exception cref="SwarmException">This manager is not the leader.</exception>
+    public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now)
+    {
+        IStoreReader view = _view ?? throw NotLeading;
+        if (_usageReaders.Count == 0)
+        {
+            return;
+        }
+
+        // A node can report only its own tasks.
+        var known = new List<TaskUsage>();
+        foreach (TaskUsage usage in tasks)
+        {
+            if (view.Get<ClusterTask>(usage.TaskId) is { } task && task.NodeId == nodeId)
+            {
+                usage.NodeId = nodeId;
+                usage.ServiceId = task.ServiceId;
+                known.Add(usage);
+            }
+        }
+
+        _measurements[nodeId] = (now, known);
+        SendFirstReports(now);
+    }
+
+    private void OnUsageTimer(long stream, DateTimeOffset now)
+    {
+        UsageReader reader = _usageReaders[stream];
+        _usageReports.Set(stream, now + options.UsageInterval);
+
+        // A slow reader misses reports. The next report contains the latest values.
+        if (!reader.Busy)
+        {
+            Send(stream, reader, CreateReport(reader, now));
+        }
+    }
+
+    // Nodes need a few seconds for their first measurement. A reader receives its first report when all nodes have reported.
+    private void SendFirstReports(DateTimeOffset now)
+    {
+        foreach ((long stream, UsageReader reader) in _usageReaders)
+        {
+            if (reader.HasReport || IsWaiting(reader))
+            {
+                continue;
+            }
+
+            UsageReport report = CreateReport(reader, now);
+            if (report.MissingNodeIds.Count == 0)
+            {
+                _usageReports.Set(stream, now + options.UsageInterval);
+                Send(stream, reader, report);
+            }
+
+            foreach (string nodeId in report.MissingNodeIds)
+            {
+                reader.AwaitedNodes.Enqueue(nodeId);
+            }
+        }
+    }
+
+    // One missing node is enough to know that the reader must wait. So the report of a node does not cause a search in all tasks.
+    private bool IsWaiting(UsageReader reader)
+    {
+        while (reader.AwaitedNodes.TryPeek(out string? nodeId))
+        {
+            if (IsMissing(_view!.Get<Node>(nodeId), reader))
+            {
+                return true;
+            }
+
+            reader.AwaitedNodes.Dequeue();
+        }
+
+        return false;
+    }
+
+    // A node that runs tasks of the reader, but has not reported them.
+    private bool IsMissing(Node? node, UsageReader reader) =>
+        node is not null
+        && !_measurements.ContainsKey(node.Id)
+        && _view!.TasksByNode(node.Id).Any(task => task.ObservedState() == TaskState.Running && reader.Matches(task));
+
+    private void Send(long stream, UsageReader reader, UsageReport report)
+    {
+        reader.Busy = true;
+        reader.HasReport = true;
+        Outputs.Send(stream, report);
+    }
+
+    private UsageReport CreateReport(UsageReader reader, DateTimeOffset now)
+    {
+        foreach (string nodeId in _measurements.Where(m => m.Value.At + MaxAge < now).Select(static m => m.Key).ToList())
+        {
+            _measurements.Remove(nodeId);
+        }
+
+        var report = new UsageReport();
+        report.Tasks.AddRange(
+            _measurements
+                .Values.SelectMany(static m => m.Tasks)
+                .Where(reader.Matches)
+                .OrderBy(static usage => usage.TaskId, StringComparer.Ordinal)
+        );
+        report.MissingNodeIds.AddRange(_view!.All<Node>().Where(node => IsMissing(node, reader)).Select(static node => node.Id));
+        return report;
+    }
+
+    // Starts the measurements for the first reader, and stops them after the last reader.
+    private void UpdateMeasuring()
+    {
+        foreach (RequestedNode node in _nodes.Values)
+        {
+            node.IsUsageChanged = true;
+            Flush(node);
+        }
+    }
+}
+
+/// <summary>A client that reads the measurements of tasks.</summary>
+internal sealed class UsageReader(ReadUsageRequest request)
+{
+    private readonly HashSet<string> _services = new(request.ServiceIds, StringComparer.Ordinal);
+    private readonly HashSet<string> _nodes = new(request.NodeIds, StringComparer.Ordinal);
+    private readonly HashSet<string> _tasks = new(request.TaskIds, StringComparer.Ordinal);
+
+    /// <summary>True while a message is being written.</summary>
+    public bool Busy { get; set; }
+
+    /// <summary>True if the reader has received a report.</summary>
+    public bool HasReport { get; set; }
+
+    /// <summary>The ids of nodes for whose measurements the first report waits. Some of them may have reported since.</summary>
+    public Queue<string> AwaitedNodes { get; } = new();
+
+    /// <summary>Checks whether the reader selected a task.</summary>
+    public bool Matches(ClusterTask task) => Matches(task.Id, task.ServiceId, task.NodeId);
+
+    /// <summary>Checks whether the reader selected the task of a measurement.</summary>
+    public bool Matches(TaskUsage usage) => Matches(usage.TaskId, usage.ServiceId, usage.NodeId);
+
+    private bool Matches(string task, string service, string node) =>
+        _services.Count + _nodes.Count + _tasks.Count == 0 || _tasks.Contains(task) || _services.Contains(service) || _nodes.Contains(node);
+}

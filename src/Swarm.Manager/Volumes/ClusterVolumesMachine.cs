@@ -1,0 +1,236 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using State = Swarm.Api.VolumePublishStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Decides which calls to storage plugins the volumes of the cluster need. The stored objects contain all that it must know, so the next
+/// leader repeats a call whose result was not written. Plugins accept repeated calls. Each volume has at most one call in flight, and failed
+/// calls are repeated with growing delays. Deterministic state machine without clock or I/O. Not thread-safe.
+/// </summary>
+internal sealed class ClusterVolumesMachine : ILeaderMachine
+{
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
+
+    private readonly TimerQueue<string> _timers = new();
+    private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
+    private readonly Dictionary<VolumeAction, (int Attempts, DateTimeOffset Due)> _failed = [];
+
+    // The ids that plugins use for nodes, also for nodes that were removed in this leadership term.
+    private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
+    private IStoreReader? _view;
+
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Volume];
+
+    public DateTimeOffset? NextTimer => _timers.Next;
+
+    public MachineOutputs Outputs { get; } = new();
+
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _view = view;
+        foreach (Node node in view.All<Node>())
+        {
+            RememberIds(node);
+        }
+
+        foreach (Volume volume in view.All<Volume>())
+        {
+            Check(volume.Id, now);
+        }
+    }
+
+    public void StopLeading()
+    {
+        _view = null;
+        _inFlight.Clear();
+        _failed.Clear();
+        _nodeIds.Clear();
+        _timers.Clear();
+        Outputs.Clear();
+    }
+
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        if (_view is null)
+        {
+            return;
+        }
+
+        _view = view;
+        foreach (StoreChange change in changes)
+        {
+            if (change.New is Node node)
+            {
+                RememberIds(node);
+            }
+            else if (change.Subject is Volume volume)
+            {
+                Check(volume.Id, now);
+            }
+        }
+    }
+
+    public void OnTimer(DateTimeOffset now)
+    {
+        while (_timers.TryTakeDue(now, out string volumeId))
+        {
+            Check(volumeId, now);
+        }
+    }
+
+    /// <summary>Processes the end of a call, after its result was written.</summary>
+    /// <param name="call">The call. Calls of an earlier leadership term are ignored.</param>
+    /// <param name="isDone">False if the call or the write failed.</param>
+    /// <param name="now">The current time.</param>
+    public void OnEnded(VolumeCall call, bool isDone, DateTimeOffset now)
+    {
+        VolumeAction action = call.Action;
+        if (!ReferenceEquals(_inFlight.GetValueOrDefault(action.VolumeId), call))
+        {
+            return;
+        }
+
+        _inFlight.Remove(action.VolumeId);
+
+        if (isDone)
+        {
+            _failed.Remove(action);
+        }
+        else
+        {
+            int attempts = _failed.GetValueOrDefault(action).Attempts + 1;
+            _failed[action] = (attempts, now + ExponentialBackoff.GetDelay(FirstDelay, LastDelay, attempts));
+        }
+
+        Check(action.VolumeId, now);
+    }
+
+    // Starts the next call of a volume, or sets a timer for it.
+    private void Check(string volumeId, DateTimeOffset now)
+    {
+        if (_inFlight.ContainsKey(volumeId))
+        {
+            return;
+        }
+
+        _timers.Cancel(volumeId);
+        if (_view!.Get<Volume>(volumeId) is not { } volume)
+        {
+            foreach (VolumeAction old in _failed.Keys.Where(a => a.VolumeId == volumeId).ToList())
+            {
+                _failed.Remove(old);
+            }
+
+            return;
+        }
+
+        foreach (VolumeAction action in Plan(volume))
+        {
+            if (_failed.TryGetValue(action, out (int Attempts, DateTimeOffset Due) failed) && failed.Due > now)
+            {
+                _timers.SetEarlier(volumeId, failed.Due);
+                continue;
+            }
+
+            _timers.Cancel(volumeId);
+            var call = new VolumeCall(action, volume, IdOf(action.NodeId, volume), ReadSecrets(volume));
+            _inFlight.Add(volumeId, call);
+            Outputs.Add(call);
+            return;
+        }
+    }
+
+    private IEnumerable<VolumeAction> Plan(Volume volume)
+    {
+        if (!volume.IsCreated())
+        {
+            return [new VolumeAction(VolumeActionKind.Create, volume.Id)];
+        }
+
+        if (volume.PublishStatus.Count == 0)
+        {
+            return volume.PendingDelete ? [new VolumeAction(VolumeActionKind.Delete, volume.Id)] : [];
+        }
+
+        return volume
+            .PublishStatus.Where(s =>
+                (s.State == State.PendingUnpublish && CanUnpublish(volume, s)) || (s.State == State.PendingPublish && CanPublish(volume, s))
+            )
+            .OrderByDescending(static s => s.State)
+            .Select(s => new VolumeAction(
+                s.State == State.PendingPublish ? VolumeActionKind.Publish : VolumeActionKind.Unpublish,
+                volume.Id,
+                s.NodeId
+            ));
+    }
+
+    // Plugins reject a volume for one node while it is attached to another node.
+    private static bool CanPublish(Volume volume, VolumePublishStatus status) =>
+        volume.Spec?.AccessMode?.Scope == VolumeAccessMode.Types.Scope.MultiNode
+        || volume.PublishStatus.All(s => s.NodeId == status.NodeId || s.State == State.PendingPublish);
+
+    // Without the id of a removed node, a plugin detaches the volume from all nodes. So this call must wait for the other nodes.
+    private bool CanUnpublish(Volume volume, VolumePublishStatus status) =>
+        IdOf(status.NodeId, volume).Length > 0
+        || volume.PublishStatus.All(s => s.NodeId == status.NodeId || s.State == State.PendingPublish);
+
+    private string IdOf(string nodeId, Volume volume) => _nodeIds.GetValueOrDefault((nodeId, volume.Spec?.Driver?.Name ?? ""), "");
+
+    private void RememberIds(Node node)
+    {
+        foreach (NodeCSIInfo info in node.Description?.CsiInfo ?? [])
+        {
+            _nodeIds[(node.Id, info.PluginName)] = info.NodeId;
+        }
+    }
+
+    private Dictionary<string, string> ReadSecrets(Volume volume)
+    {
+        var secrets = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (VolumeSecret secret in volume.Spec?.Secrets ?? [])
+        {
+            if (_view!.Get<Secret>(secret.Secret) is { Spec: { } spec })
+            {
+                secrets[secret.Key] = spec.Data.ToStringUtf8();
+            }
+        }
+
+        return secrets;
+    }
+}
+
+/// <summary>An output of <see cref="ClusterVolumesMachine"/>. <see cref="VolumeManager"/> executes it, writes the result, and reports the end.</summary>
+/// <param name="Action">The call.</param>
+/// <param name="Volume">The volume.</param>
+/// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
+/// <param name="Secrets">The secrets that the plugin needs.</param>
+internal sealed record VolumeCall(VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets)
+    : MachineOutput;
+
+/// <summary>A call to the controller part of a storage plugin.</summary>
+/// <param name="Kind">The kind of call.</param>
+/// <param name="VolumeId">The id of the volume object.</param>
+/// <param name="NodeId">The id of the node. Empty if the call is not about a node.</param>
+internal sealed record VolumeAction(VolumeActionKind Kind, string VolumeId, string NodeId = "");
+
+/// <summary>The calls to the controller part of a storage plugin.</summary>
+internal enum VolumeActionKind
+{
+    Create,
+
+    /// <summary>Attach the volume to a node.</summary>
+    Publish,
+
+    /// <summary>Detach the volume from a node.</summary>
+    Unpublish,
+
+    Delete,
+}
